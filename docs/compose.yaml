@@ -1,6 +1,6 @@
-# Three replicas on one machine: docker compose up --detach
-# Then start the cluster, once: docker compose exec node1 diskeyval ctl --data /data init
-# Redis clients connect to 127.0.0.1:6381, 6382 or 6383. Their password: docker compose exec node1 cat /certs/password
+# Three replicas on one machine: docker compose up --detach Then start the cluster, once: docker
+# compose exec node1 diskeyval ctl --data /data init Redis clients connect to 127.0.0.1:6381, 6382
+# or 6383. Their password: docker compose exec node1 cat /certs/password
 name: diskeyval
 
 x-replica: &replica
@@ -57,7 +57,8 @@ services:
     <<: *replica
     ports: ["127.0.0.1:6383:6379", "127.0.0.1:9103:9100"]
     volumes: ["secrets:/certs:ro", "data3:/data"]
-  # Further replicas, whose directories go with them: docker compose up --detach --wait --scale extra=9
+  # Further replicas, whose directories go with them: docker compose up --detach --wait --scale
+  # extra=9
   extra:
     <<: *replica
     scale: 0

@@ -1,5 +1,5 @@
-//! What consensus itself costs: engines in one thread that hand each other their bytes, without sockets and
-//! without TLS. The work of all of them is counted.
+//! What consensus itself costs: engines in one thread that hand each other their bytes, without
+//! sockets and without TLS. The work of all of them is counted.
 //!
 //! ```text
 //! cargo run --release -p diskeyval-core --example engines                    # rate and allocations
@@ -8,10 +8,10 @@
 //! cargo run --release -p diskeyval-core --example engines -- --expiring      # 100,000 keys a second that expire
 //! ```
 //!
-//! Load: 16-byte keys out of 100,000, all of them there before anything is counted; 100-byte values; so
-//! many writes are asked for in one turn of the leader as the batch says, and the next batch follows when
-//! the last is answered. Keys and values are made beforehand. With `--together` the writes of a turn are
-//! one `Batch`.
+//! Load: 16-byte keys out of 100,000, all of them there before anything is counted; 100-byte
+//! values; so many writes are asked for in one turn of the leader as the batch says, and the next
+//! batch follows when the last is answered. Keys and values are made beforehand. With `--together`
+//! the writes of a turn are one `Batch`.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 // It drives the core from outside, and measures real time.
@@ -26,8 +26,8 @@ use std::time::{Duration, Instant as Clock};
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
-    Answer, CloseReason, Command, Config, ConnId, Effect, Engine, Input, Instant, NodeId, Op, Origin,
-    Request, Seed, Ticket,
+    Answer, CloseReason, Command, Config, ConnId, Effect, Engine, Input, Instant, NodeId, Op,
+    Origin, Request, Seed, Ticket,
 };
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
@@ -35,11 +35,13 @@ use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-const USAGE: &str = "usage: engines [--batch 1,16,256] [--together] [--nodes 3] [--rounds 3] [--json]
+const USAGE: &str = "usage: engines [--batch 1,16,256] [--together] [--nodes 3] [--rounds 3] \
+                     [--json]
        engines --instructions [--batch 1,16,256] [--nodes 3] [--json]
        engines --history [--batch 256]
        engines --expiring [--nodes 3]
-       engines --run BATCH WRITES NODES [--keys 100000]      (nothing is measured: for callgrind or perf)";
+       engines --run BATCH WRITES NODES [--keys 100000]      (nothing is measured: for callgrind \
+                     or perf)";
 
 const KEYS: usize = 100_000;
 
@@ -116,7 +118,10 @@ impl Options {
         while let Some(arg) = args.next() {
             let mut number = || -> Result<usize, String> {
                 let text = args.next().ok_or(format!("{arg} needs a number"))?;
-                text.parse().ok().filter(|n| *n > 0).ok_or(format!("{arg}: {text} is no number above 0"))
+                text.parse()
+                    .ok()
+                    .filter(|n| *n > 0)
+                    .ok_or(format!("{arg}: {text} is no number above 0"))
             };
             match arg.as_str() {
                 "--instructions" => options.mode = Mode::Instructions,
@@ -134,7 +139,8 @@ impl Options {
                 "--batch" => {
                     let list = args.next().ok_or("--batch needs numbers, as 1,16,256")?;
                     let numbers = list.split(',').map(|n| n.parse().ok().filter(|n| *n > 0));
-                    options.batches = numbers.collect::<Option<_>>().ok_or("--batch: numbers above 0")?;
+                    options.batches =
+                        numbers.collect::<Option<_>>().ok_or("--batch: numbers above 0")?;
                 }
                 other => return Err(format!("there is no {other}")),
             }
@@ -155,7 +161,8 @@ impl Options {
         let case = format!("core-{}n-batch{batch}{together}", self.nodes);
         if self.json {
             println!(
-                "{{\"peer\":\"diskeyval\",\"case\":\"{case}\",\"metric\":\"{metric}\",\"unit\":\"{unit}\",\"run\":{round},\"value\":{value:.4}}}"
+                "{{\"peer\":\"diskeyval\",\"case\":\"{case}\",\"metric\":\"{metric}\",\"unit\":\"\
+                 {unit}\",\"run\":{round},\"value\":{value:.4}}}"
             );
         } else {
             println!("{case:20} round {round}  {value:>14.1} {metric} {unit}");
@@ -180,9 +187,21 @@ fn rates(options: &Options) -> Result<(), String> {
             let each = |count: usize| count as f64 / writes as f64;
             options.row(batch, "commits", "1/s", round, writes as f64 / took);
             if let Some(worked) = worked {
-                options.row(batch, "cpu", "us/op", round, worked.as_secs_f64() * 1e6 / writes as f64);
+                options.row(
+                    batch,
+                    "cpu",
+                    "us/op",
+                    round,
+                    worked.as_secs_f64() * 1e6 / writes as f64,
+                );
             }
-            options.row(batch, "allocs", "per op", round, each(made.allocations + made.reallocations));
+            options.row(
+                batch,
+                "allocs",
+                "per op",
+                round,
+                each(made.allocations + made.reallocations),
+            );
             options.row(batch, "alloc-bytes", "B/op", round, each(made.bytes_allocated));
         }
     }
@@ -191,10 +210,15 @@ fn rates(options: &Options) -> Result<(), String> {
 
 /// Returns the size of a batch, and the most allocations and instructions for each of its writes.
 pub(crate) fn limits() -> impl Iterator<Item = (usize, f64, f64)> {
-    let lines = include_str!("../tests/cost/limits.txt").lines().filter(|line| !line.starts_with('#'));
+    let lines =
+        include_str!("../tests/cost/limits.txt").lines().filter(|line| !line.starts_with('#'));
     let row = |line: &str| {
         let mut columns = line.split_whitespace();
-        Some((columns.next()?.parse().ok()?, columns.next()?.parse().ok()?, columns.next()?.parse().ok()?))
+        Some((
+            columns.next()?.parse().ok()?,
+            columns.next()?.parse().ok()?,
+            columns.next()?.parse().ok()?,
+        ))
     };
     lines.map(move |line| row(line).expect("a size and two limits in each line"))
 }
@@ -219,8 +243,9 @@ fn instructions(options: &Options) -> Result<(), String> {
             (counted(batch, writes, options.nodes)?, counted(batch, 2 * writes, options.nodes)?);
         let each = long.saturating_sub(short) as f64 / writes as f64;
         options.row(batch, "instructions", "per op", 0, each);
-        let limit = limits()
-            .find(|(writes, ..)| *writes == batch && options.nodes == 3 && cfg!(target_arch = "x86_64"));
+        let limit = limits().find(|(writes, ..)| {
+            *writes == batch && options.nodes == 3 && cfg!(target_arch = "x86_64")
+        });
         if let Some((.., most)) = limit.filter(|(.., most)| each > *most) {
             return Err(format!(
                 "{each:.0} instructions for each write in batches of {batch}; the limit is {most}"
@@ -232,39 +257,44 @@ fn instructions(options: &Options) -> Result<(), String> {
 
 /// How many instructions a run takes.
 fn counted(batch: usize, writes: usize, nodes: usize) -> Result<u64, String> {
-    let own = std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?;
+    let own =
+        std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?;
     let output = Process::new("valgrind")
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
         .arg(own)
         .args(["--run", &batch.to_string(), &writes.to_string(), &nodes.to_string()])
         .output()
         .map_err(|error| match error.kind() {
-            std::io::ErrorKind::NotFound => {
-                "instructions are counted by valgrind, which is not installed (Debian: apt-get install valgrind)"
-                    .into()
-            }
+            std::io::ErrorKind::NotFound => "instructions are counted by valgrind, which is not \
+                                             installed (Debian: apt-get install valgrind)"
+                .into(),
             _ => format!("valgrind does not start: {error}"),
         })?;
     let said = String::from_utf8_lossy(&output.stderr);
-    let total = said.lines().find_map(|line| line.split_once("Collected :")).map(|(_, total)| total.trim());
+    let total =
+        said.lines().find_map(|line| line.split_once("Collected :")).map(|(_, total)| total.trim());
     match total.and_then(|total| total.parse().ok()) {
         Some(total) if output.status.success() => Ok(total),
         _ => Err(format!("valgrind has not counted anything:\n{said}")),
     }
 }
 
-/// Time on a processor so far: on a busy machine it says more than time on the clock. Linux tells it.
+/// Time on a processor so far: on a busy machine it says more than time on the clock. Linux tells
+/// it.
 fn cpu_time() -> Option<Duration> {
     let text = std::fs::read_to_string("/proc/self/schedstat").ok()?;
     text.split_whitespace().next()?.parse().ok().map(Duration::from_nanos)
 }
 
-/// What a write costs when so many have gone before. There are few keys, so that nothing but the history
-/// grows; the processor's time counts where it is known.
+/// What a write costs when so many have gone before. There are few keys, so that nothing but the
+/// history grows; the processor's time counts where it is known.
 fn history(options: &Options) -> Result<(), String> {
     let began = Clock::now();
     let time = || cpu_time().unwrap_or_else(|| began.elapsed());
-    println!("{:>9}  {:>9}  {:>8}  {:>16}  {:>9}", "entries", "ns/write", "allocs", "slowest batch us", "of");
+    println!(
+        "{:>9}  {:>9}  {:>8}  {:>16}  {:>9}",
+        "entries", "ns/write", "allocs", "slowest batch us", "of"
+    );
     for &batch in &options.batches {
         let mut cluster = loaded(options.nodes, 800);
         for entries in [1_000u64, 10_000, 100_000, 1_000_000] {
@@ -292,7 +322,8 @@ fn history(options: &Options) -> Result<(), String> {
     Ok(())
 }
 
-/// Writes 100,000 keys in each simulated second. Each lives for one, so their number and the memory stop growing.
+/// Writes 100,000 keys in each simulated second. Each lives for one, so their number and the memory
+/// stop growing.
 fn expiring(options: &Options) -> Result<(), String> {
     const LIFE: Duration = Duration::from_secs(1);
     const TURN: Duration = Duration::from_millis(10);
@@ -332,8 +363,8 @@ fn loaded(nodes: usize, keys: usize) -> Cluster {
 
 /// Engines, and the bytes on their way between them.
 ///
-/// This is no `testkit::World`. That needs the feature `inspect`, with which the store copies what it records, and it
-/// collects effects and queues bytes, which would be counted as well.
+/// This is no `testkit::World`. That needs the feature `inspect`, with which the store copies what
+/// it records, and it collects effects and queues bytes, which would be counted as well.
 struct Cluster {
     engines: Vec<Engine>,
     names: BTreeMap<NodeId, usize>,
@@ -341,7 +372,8 @@ struct Cluster {
     inboxes: Vec<Vec<Input>>,
     /// What each is told of what it has sent: nothing that a turn is needed for.
     drained: Vec<Vec<Input>>,
-    /// Whose end of a connection a number is; the other end has the number that differs in the last bit.
+    /// Whose end of a connection a number is; the other end has the number that differs in the last
+    /// bit.
     ends: Vec<usize>,
     now: Instant,
     leader: usize,
@@ -363,7 +395,10 @@ impl Cluster {
             for other in (0..nodes).filter(|other| *other != own) {
                 config = config.peer(&name(other), &name(other), 1).expect("a good name");
             }
-            Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(own as u64 + 1))
+            Engine::open(
+                config.validate().expect("a good configuration"),
+                Seed::from_u64(own as u64 + 1),
+            )
         };
         let id = |n| NodeId::new(&name(n)).expect("a good name");
         let mut cluster = Cluster {
@@ -383,7 +418,8 @@ impl Cluster {
         };
         while !cluster.is_settled() {
             let deadlines = cluster.engines.iter().filter_map(Engine::deadline);
-            cluster.now = cluster.now.max(deadlines.map(|deadline| deadline.at).min().expect("a deadline"));
+            cluster.now =
+                cluster.now.max(deadlines.map(|deadline| deadline.at).min().expect("a deadline"));
             (0..nodes).for_each(|node| cluster.turn(node));
             cluster.run();
         }
@@ -406,14 +442,20 @@ impl Cluster {
                 ((mixed ^ (mixed >> 27)) >> 32) as usize % keys
             });
             self.ask(drawn.take(batch));
-            self.draws = self.draws.wrapping_add((batch as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+            self.draws =
+                self.draws.wrapping_add((batch as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
         }
     }
 
-    /// Lets time pass until every node has applied every write: the leader holds some back for a while.
+    /// Lets time pass until every node has applied every write: the leader holds some back for a
+    /// while.
     fn finish(&mut self) {
         let applied = |engine: &Engine| engine.status().last_applied;
-        while self.engines.iter().any(|engine| applied(engine) < applied(&self.engines[self.leader])) {
+        while self
+            .engines
+            .iter()
+            .any(|engine| applied(engine) < applied(&self.engines[self.leader]))
+        {
             self.now = self.now + Duration::from_millis(1);
             self.turn(self.leader);
             self.run();
@@ -427,7 +469,8 @@ impl Cluster {
         match load {
             Load::Each => {
                 for key in keys {
-                    let command = Command::Set { key: self.keys[key].clone(), value: value.clone() };
+                    let command =
+                        Command::Set { key: self.keys[key].clone(), value: value.clone() };
                     self.request(Request::Write(command));
                 }
             }
@@ -499,9 +542,9 @@ impl Cluster {
                     let why = CloseReason::Broken("closed".into());
                     inboxes[owner].push(Input::Closed { conn: end, why });
                 }
-                Effect::Answer { answer: Answer::Written(Ok(_)) | Answer::Batched(Ok(_)), .. } => {
-                    *committed += 1
-                }
+                Effect::Answer {
+                    answer: Answer::Written(Ok(_)) | Answer::Batched(Ok(_)), ..
+                } => *committed += 1,
                 Effect::Answer { answer, .. } => panic!("{answer:?}"),
                 Effect::Halt { fault } => panic!("{fault}"),
                 _ => {}

@@ -1,4 +1,5 @@
-//! How long it takes to walk over a `View` of a million pairs, with keys of 16 bytes and values of 100.
+//! How long it takes to walk over a `View` of a million pairs, with keys of 16 bytes and values
+//! of 100.
 //!
 //! ```text
 //! cargo run --release -p diskeyval-core --example walk
@@ -41,7 +42,8 @@ fn main() {
     report("for_each", &view, |view, sum| view.for_each(&all, |key, value, _| sum.add(key, value)));
 }
 
-/// Prints the median time of a walk. Each round has a new clone of the view, which has lent nothing yet.
+/// Prints the median time of a walk. Each round has a new clone of the view, which has lent nothing
+/// yet.
 fn report(name: &str, view: &View, walk: impl Fn(&View, &mut Sum)) {
     let mut times = Vec::new();
     for _ in 0..ROUNDS {
@@ -57,7 +59,8 @@ fn report(name: &str, view: &View, walk: impl Fn(&View, &mut Sum)) {
 
 /// Returns the keys of a single node, which were written in a scattered order.
 fn filled() -> View {
-    let settings = Config::new("node-1").and_then(|config| config.validate()).expect("a valid configuration");
+    let settings =
+        Config::new("node-1").and_then(|config| config.validate()).expect("a valid configuration");
     let mut engine = Engine::open(settings, Seed::from_u64(1));
     for n in 0..KEYS {
         // The factor has no divisor in common with the number of keys.

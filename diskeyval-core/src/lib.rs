@@ -15,7 +15,8 @@
     doc = " | A whole node for an adapter (feature `host`) | [`host`], [`record`] |"
 )]
 //!
-//! The other types are the keys, results and errors that programs see. The front page of each adapter groups them.
+//! The other types are the keys, results and errors that programs see. The front page of each
+//! adapter groups them.
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![no_std]
 #![forbid(unsafe_code)]
@@ -28,14 +29,15 @@ pub use diskeyval_proto::record;
 #[cfg(feature = "tls")]
 pub use diskeyval_proto::tls;
 pub use diskeyval_proto::{
-    Address, Answer, Backup, BackupReader, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause,
-    CertificateStatus, Certificates, Change, ClientAccess, ClientConfig, ClientEngine, ClientSettings,
-    CloseReason, ClusterId, Command, Config, ConfigError, ConnId, Damage, Deadline, DialError, DialId,
-    Discovery, DiscoveryStatus, DiskDone, DiskError, DiskOp, Doubt, Effect, Effects, Engine, EntryId, Error,
-    Event, Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, Incarnation, Index, Input,
-    Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, MAX_OPERATIONS, Member,
-    MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult,
-    Origin, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis, RedisTls, Refusal,
-    Request, Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls,
+    Address, Answer, Backup, BackupReader, BackupStream, BadBackup, BadPosition, Batch,
+    BatchResult, Cause, CertificateStatus, Certificates, Change, ClientAccess, ClientConfig,
+    ClientEngine, ClientSettings, CloseReason, ClusterId, Command, Config, ConfigError, ConnId,
+    Damage, Deadline, DialError, DialId, Discovery, DiscoveryStatus, DiskDone, DiskError, DiskOp,
+    Doubt, Effect, Effects, Engine, EntryId, Error, Event, Expect, Expiry, Explanation, Fault,
+    FileName, Finding, Hindrance, Incarnation, Index, Input, Instant, IntoBytes, KeyRange, LeaseId,
+    Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole,
+    MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Origin, Outcome,
+    Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Request,
+    Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls,
     TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity, storage,
 };

@@ -1,5 +1,5 @@
-//! What a write costs must not grow unnoticed: allocations are counted here, and `cost/limits.txt` has the limits. In a
-//! process of its own: the allocator counts for all threads.
+//! What a write costs must not grow unnoticed: allocations are counted here, and `cost/limits.txt`
+//! has the limits. In a process of its own: the allocator counts for all threads.
 
 // With it, the store copies whatever it records.
 #![cfg(not(feature = "inspect"))]

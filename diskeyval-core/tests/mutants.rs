@@ -1,17 +1,20 @@
-//! A mutant acts while it is activated, and its actions are counted. This test needs its own process, since a
-//! mutant affects all engines of a process.
+//! A mutant acts while it is activated, and its actions are counted. This test needs its own
+//! process, since a mutant affects all engines of a process.
 
 #![cfg(feature = "mutants")]
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use diskeyval_core::{Change, Command, Config, Effect, Engine, Event, Input, Instant, Request, Seed, Ticket};
+use diskeyval_core::{
+    Change, Command, Config, Effect, Engine, Event, Input, Instant, Request, Seed, Ticket,
+};
 use diskeyval_proto::mutants::{ALL, Mutant, arm, hits};
 
 /// Returns the changes that a single-node cluster reports when a key is set and deleted.
 fn changes() -> Vec<Change> {
-    let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+    let settings =
+        Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
     let mut engine = Engine::open(settings, Seed::from_u64(1));
     let mut turn = engine.turn(Instant::ZERO);
     turn.input(Input::Listen { changes: true });
@@ -51,7 +54,11 @@ fn names_are_kebab_case_and_unique() {
         assert!(kebab(mutant.name()), "{}", mutant.name());
         assert_eq!(Mutant::from_name(mutant.name()), Some(*mutant));
         assert!(mutant.what().ends_with('.'), "{} is told in a sentence", mutant.name());
-        assert!(mutant.ledger().contains(|c: char| c.is_ascii_digit()), "{} has a number", mutant.name());
+        assert!(
+            mutant.ledger().contains(|c: char| c.is_ascii_digit()),
+            "{} has a number",
+            mutant.name()
+        );
     }
     let names: BTreeSet<&str> = ALL.iter().map(|mutant| mutant.name()).collect();
     assert_eq!(names.len(), ALL.len());

@@ -34,7 +34,8 @@ fn a_node_starts_without_the_port() {
 #[test]
 fn a_configured_port_is_refused_with_the_name_of_the_feature() {
     let redis = Redis::listen("127.0.0.1", 0).expect("an address");
-    let error = start_with(Some(redis)).expect_err("this test needs a build without the feature `redis`");
+    let error =
+        start_with(Some(redis)).expect_err("this test needs a build without the feature `redis`");
     assert!(matches!(error, StartError::Config(ConfigError::NoRedis)), "{error:?}");
     assert!(error.to_string().contains("the feature `redis`"), "{error}");
 }

@@ -33,8 +33,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
                     break;
                 }
             }
-            // This reader was too slow, or the node has received a snapshot. Single changes were left out: read the
-            // store again.
+            // This reader was too slow, or the node has received a snapshot. Single changes were
+            // left out: read the store again.
             Notice::Lagged { .. } | Notice::Resync { .. } => {
                 println!("some changes were not reported: {notice:?}");
                 copy = b.view()?.get(b"k").map(|versioned| versioned.value.to_vec());

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use diskeyval_mio::Cluster;
 
-/// If a process dies or is cut off, the next one gets its lock after this time. Use some seconds: a third of it is the pause
-/// between two renewals, and each renewal is a write.
+/// If a process dies or is cut off, the next one gets its lock after this time. Use some seconds: a
+/// third of it is the pause between two renewals, and each renewal is a write.
 const TTL: Duration = Duration::from_secs(1);
 
 pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -23,8 +23,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let next = b.lock("invoices", TTL)?;
     println!("b has the lock, with token {}", next.token());
-    // Pass the token to whatever the lock protects. It has to refuse tokens below the highest that it has seen: a former
-    // holder may still run without knowing that it has lost the lock.
+    // Pass the token to whatever the lock protects. It has to refuse tokens below the highest that
+    // it has seen: a former holder may still run without knowing that it has lost the lock.
     assert!(next.token() > token);
 
     // Every node does this in a loop, and one of them at a time runs the job.

@@ -1,4 +1,5 @@
-//! Three nodes in the program's own `mio` loop: one thread drives them all, and does its own work in between.
+//! Three nodes in the program's own `mio` loop: one thread drives them all, and does its own work
+//! in between.
 //!
 //! `cargo run -p diskeyval-mio --features dev-certs --example own_mio_loop`
 #![expect(clippy::print_stdout, reason = "it shows what it does")]
@@ -22,12 +23,15 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
         poll.registry().register(driver, mio::Token(number), mio::Interest::READABLE)?;
     }
 
-    // This thread drives the nodes, so it must not block: it submits requests, and polls for the answers.
-    let mut write = Some(nodes[0].submit(Command::Set { key: "greeting".into(), value: "hello".into() }));
+    // This thread drives the nodes, so it must not block: it submits requests, and polls for the
+    // answers.
+    let mut write =
+        Some(nodes[0].submit(Command::Set { key: "greeting".into(), value: "hello".into() }));
     let mut read = None;
     while !drivers.is_empty() {
         let timeout = drivers.iter().filter_map(Driver::timeout).min();
-        // Only on Unix can a driver end the wait of another `Poll`. Elsewhere, the loop turns every millisecond.
+        // Only on Unix can a driver end the wait of another `Poll`. Elsewhere, the loop turns every
+        // millisecond.
         let timeout = if cfg!(unix) { timeout } else { Some(Duration::from_millis(1)) };
         poll.poll(&mut events, timeout)?;
         // Here the program would handle its own events.

@@ -22,7 +22,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     let local = a.get_with("greeting", Read::Local)?;
     assert_eq!(local.map(|versioned| versioned.revision), Some(commit.revision));
 
-    // If several clients expect the same revision, one succeeds. A mismatch is an answer, not an error.
+    // If several clients expect the same revision, one succeeds. A mismatch is an answer, not an
+    // error.
     match b.compare_and_set("greeting", Expect::Revision(commit.revision), "good day")? {
         Swap::Swapped { revision } => println!("changed by revision {revision}"),
         Swap::Mismatch { actual, .. } => println!("another client was faster: {actual:?}"),
@@ -32,7 +33,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     let leader = cluster.leader(Duration::from_secs(10))?;
     println!("the leader {} stops", leader.id());
     leader.end();
-    let other = cluster.nodes().iter().find(|node| node.id() != leader.id()).ok_or("three nodes")?;
+    let other =
+        cluster.nodes().iter().find(|node| node.id() != leader.id()).ok_or("three nodes")?;
     assert_eq!(other.get("greeting")?.as_deref(), Some(&b"good day"[..]));
 
     cluster.end();

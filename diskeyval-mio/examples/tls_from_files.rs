@@ -1,6 +1,8 @@
-//! One node of a cluster, with certificates from files (`diskeyval certs` creates them) and a data directory.
+//! One node of a cluster, with certificates from files (`diskeyval certs` creates them) and a data
+//! directory.
 //!
-//! `cargo run -p diskeyval-mio --example tls_from_files -- certs node-1 8051 node-2=8052 node-3=8053`
+//! `cargo run -p diskeyval-mio --example tls_from_files -- certs node-1 8051 node-2=8052
+//! node-3=8053`
 //!
 //! Once all nodes run, start their cluster: `diskeyval ctl --data data/node-1 init`
 #![expect(clippy::print_stdout, reason = "it shows what it does")]
@@ -14,10 +16,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let [dir, id, port, peers @ ..] = args.as_slice() else {
         return Err("usage: DIR ID PORT PEER=PORT…".into());
     };
-    let (cert, key, ca) = (format!("{dir}/{id}.pem"), format!("{dir}/{id}-key.pem"), format!("{dir}/ca.pem"));
+    let (cert, key, ca) =
+        (format!("{dir}/{id}.pem"), format!("{dir}/{id}-key.pem"), format!("{dir}/ca.pem"));
 
     // The files are checked regularly: renewed certificates are used without a restart.
-    let mut config = Config::new(id)?.listen("127.0.0.1", port.parse()?).tls_files(&cert, &key, &ca);
+    let mut config =
+        Config::new(id)?.listen("127.0.0.1", port.parse()?).tls_files(&cert, &key, &ca);
     // Without this, the data is lost when the processes end.
     config = config.persist(&format!("data/{id}")).control(&format!("data/{id}/control.sock"));
     for peer in peers {

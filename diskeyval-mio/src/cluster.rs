@@ -7,8 +7,8 @@ use diskeyval_host::{ClusterError, DevCluster, leader_among, wait};
 
 use crate::store::{Client, Node};
 
-/// A cluster of nodes named `node-1`, `node-2` and so on in this process. They are memory-only and use
-/// mutual TLS on loopback, with a certificate authority that exists only for this value.
+/// A cluster of nodes named `node-1`, `node-2` and so on in this process. They are memory-only and
+/// use mutual TLS on loopback, with a certificate authority that exists only for this value.
 #[derive(Debug)]
 pub struct Cluster {
     nodes: Vec<Node>,

@@ -24,7 +24,10 @@ use crate::threads::Loans;
 
 /// What the driver's thread shares with all handles.
 pub(crate) struct Shared {
-    #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux waits for another poll"))]
+    #[cfg_attr(
+        not(target_os = "linux"),
+        allow(dead_code, reason = "only Linux waits for another poll")
+    )]
     pub(crate) node: Arc<NodeShared>,
     pub(crate) hub: Arc<Hub>,
     pub(crate) loans: Loans,
@@ -63,7 +66,8 @@ impl Driving {
         self.net.waker()
     }
 
-    /// Waits until there is something to do, at most for `span`, and does it. Returns why the node has ended, once it has.
+    /// Waits until there is something to do, at most for `span`, and does it. Returns why the node
+    /// has ended, once it has.
     pub(crate) fn step(&mut self, span: Option<Duration>) -> Option<StopReason> {
         if let Err(error) = self.net.wait(span) {
             let why = "the operating system no longer reports socket events";
@@ -97,13 +101,15 @@ impl Driving {
         self.net.unwatch_poll();
     }
 
-    /// Returns how long the driver may wait. `None` means without limit. From now on, a request ends the wait.
+    /// Returns how long the driver may wait. `None` means without limit. From now on, a request
+    /// ends the wait.
     pub(crate) fn max_wait(&self) -> Option<Duration> {
         let span = self.driver.max_wait();
         Some(if self.net.is_busy() { Duration::ZERO } else { span })
     }
 
-    /// Ends the node if its engine has not done so, waits for connections and disk, and publishes the end.
+    /// Ends the node if its engine has not done so, waits for connections and disk, and publishes
+    /// the end.
     pub(crate) fn finish(mut self, end: StopReason) {
         abandon(&mut self.driver, &mut self.net, end);
         while self.step(self.max_wait()).is_none() {}

@@ -82,7 +82,8 @@ impl Lock {
         self.fence.check()
     }
 
-    /// Lets a transaction commit only while this process holds the lock. [Details](host::Lock::check_in)
+    /// Lets a transaction commit only while this process holds the lock.
+    /// [Details](host::Lock::check_in)
     pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
         self.fence.check_in(transaction)
     }
@@ -107,14 +108,15 @@ impl Lock {
         self.lease.lost();
     }
 
-    /// Releases the lock, and returns when the next process can have it. [Details](host::Lock::unlock)
+    /// Releases the lock, and returns when the next process can have it.
+    /// [Details](host::Lock::unlock)
     pub fn unlock(self) -> Result<(), Error> {
         self.lease.revoke()
     }
 }
 
-/// The elections in which this process takes part. This iterator blocks until the process is elected.
-/// [Details](host::Campaign)
+/// The elections in which this process takes part. This iterator blocks until the process is
+/// elected. [Details](host::Campaign)
 #[derive(Debug)]
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign(pub(crate) host::Campaign);

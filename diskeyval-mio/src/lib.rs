@@ -13,9 +13,9 @@
 //! }
 //! ```
 //!
-//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a
-//! laptop. [A program with a lock and a clean stop](#diskeyval-mio) follows this overview, of which most
-//! programs need only the first four rows.
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this
+//! program on a laptop. [A program with a lock and a clean stop](#diskeyval-mio) follows this
+//! overview, of which most programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|
@@ -34,7 +34,10 @@
 //! | Monitor | [`Status`], [`Metrics`], [`openmetrics`], [`explain`], [`FlightRecording`] |
 //! | Back up and recover | [`save_backup`], [`read_backup`], [`restore`], [`Backup`], [`Recoverable`], [`storage`] |
 //! | Run a node in your own event loop | [`Driver`] |
-#![cfg_attr(feature = "dev-certs", doc = " | Test (feature `dev-certs`) | [`Cluster`], [`certs`] |")]
+#![cfg_attr(
+    feature = "dev-certs",
+    doc = " | Test (feature `dev-certs`) | [`Cluster`], [`certs`] |"
+)]
 //!
 //! | Error | Says why |
 //! |---|---|
@@ -46,7 +49,10 @@
 #![doc = include_str!("../README.md")]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
-#![cfg_attr(not(feature = "redis"), allow(dead_code, reason = "only the Redis port has a poll to watch"))]
+#![cfg_attr(
+    not(feature = "redis"),
+    allow(dead_code, reason = "only the Redis port has a poll to watch")
+)]
 
 // The reference lists methods in the order of these modules.
 mod start;
@@ -75,18 +81,20 @@ pub use bytes::Bytes;
 pub use cluster::Cluster;
 pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
-    Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
-    Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
-    DialError, Discovery, DiscoveryStatus, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName,
-    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberRole, MemberStatus,
-    MemoryUsage, Metrics, NodeId, Obstacle, Op, OpResult, Outcome, Page, Peer, Persistence, Position,
-    RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term,
-    Tls, TlsFiles, Update, Versioned, View, explain, storage,
+    Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause,
+    CertificateStatus, Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command,
+    Config, ConfigError, Damage, DialError, Discovery, DiscoveryStatus, Doubt, Error, Event,
+    Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, IntoBytes, KeyRange, LeaseId,
+    Limits, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
+    Op, OpResult, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis,
+    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
+    Versioned, View, explain, storage,
 };
 pub use diskeyval_host::{
-    Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable, Recovered,
-    RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch,
-    WatchEvent, openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
+    Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable,
+    Recovered, RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction,
+    TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit, read_backup, restore,
+    restore_named, save_backup,
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};

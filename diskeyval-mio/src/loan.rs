@@ -30,7 +30,11 @@ struct State<T> {
 impl<T> Default for Loan<T> {
     fn default() -> Loan<T> {
         let state = State { value: None, put_down_at: Instant::now(), is_recalled: true };
-        Loan { state: Mutex::new(state), returned: Condvar::new(), is_requested: AtomicBool::new(false) }
+        Loan {
+            state: Mutex::new(state),
+            returned: Condvar::new(),
+            is_requested: AtomicBool::new(false),
+        }
     }
 }
 
@@ -42,12 +46,14 @@ impl<T> Loan<T> {
 
     /// Returns `true` once after a request.
     pub(crate) fn take_request(&self) -> bool {
-        self.is_requested.load(Ordering::Relaxed) && self.is_requested.swap(false, Ordering::Relaxed)
+        self.is_requested.load(Ordering::Relaxed)
+            && self.is_requested.swap(false, Ordering::Relaxed)
     }
 
     /// Puts the value down, calls `announce`, and blocks until the loan is over.
     pub(crate) fn lend(&self, value: T, announce: impl FnOnce()) -> T {
-        *lock(&self.state) = State { value: Some(value), put_down_at: Instant::now(), is_recalled: false };
+        *lock(&self.state) =
+            State { value: Some(value), put_down_at: Instant::now(), is_recalled: false };
         announce();
         let mut state = lock(&self.state);
         while !state.is_recalled {
@@ -55,7 +61,11 @@ impl<T> Loan<T> {
             if left.is_zero() {
                 state.is_recalled = true;
             } else {
-                state = self.returned.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0;
+                state = self
+                    .returned
+                    .wait_timeout(state, left)
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .0;
             }
         }
         loop {

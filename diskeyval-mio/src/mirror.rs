@@ -7,7 +7,8 @@ use bytes::Bytes;
 use diskeyval_core::Error;
 use diskeyval_core::host::{self, Blocking, Holder, MirrorView, wait, within};
 
-/// A local copy of the keys with a prefix, which follows the store by itself. [Details](host::Mirror)
+/// A local copy of the keys with a prefix, which follows the store by itself.
+/// [Details](host::Mirror)
 #[doc(alias = "cache")]
 pub struct Mirror<T = Bytes>(pub(crate) host::Mirror<T>);
 

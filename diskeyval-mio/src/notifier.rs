@@ -1,4 +1,5 @@
-//! The callbacks of the embedding program, and their queue. They run on a thread of their own, so they may be slow, block or panic.
+//! The callbacks of the embedding program, and their queue. They run on a thread of their own, so
+//! they may be slow, block or panic.
 
 use std::any::Any;
 use std::mem;
@@ -6,11 +7,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use diskeyval_core::Event;
-use diskeyval_host::{Backlog, ForkGuard, Notice, Subscription, fit_backlog, log_guarded, panic_message};
+use diskeyval_host::{
+    Backlog, ForkGuard, Notice, Subscription, fit_backlog, log_guarded, panic_message,
+};
 use tracing::error;
 
 use crate::sync::{
-    Arc, AtomicBool, AtomicU64, Condvar, Instant, Mutex, MutexGuard, Ordering, PoisonError, Waker, lock,
+    Arc, AtomicBool, AtomicU64, Condvar, Instant, Mutex, MutexGuard, Ordering, PoisonError, Waker,
+    lock,
 };
 
 /// Identifies a subscription of [`Node::on`](crate::Node::on), for [`Node::off`](crate::Node::off).
@@ -91,16 +95,28 @@ impl Hub {
         self.process.has_forked()
     }
 
-    /// Calls `call` for everything that happens from now on, and keeps its subscription for as long.
-    pub(crate) fn add_function(&self, call: Callback, subscription: Option<Subscription>) -> SubscriptionId {
+    /// Calls `call` for everything that happens from now on, and keeps its subscription for as
+    /// long.
+    pub(crate) fn add_function(
+        &self,
+        call: Callback,
+        subscription: Option<Subscription>,
+    ) -> SubscriptionId {
         let id = SubscriptionId(self.last_id.fetch_add(1, Ordering::Relaxed) + 1);
-        // The locks are released before the function is dropped, here and below: what it owns may call the node when it
-        // is dropped.
+        // The locks are released before the function is dropped, here and below: what it owns may
+        // call the node when it is dropped.
         let mut functions = lock(&self.functions);
         let queue = lock(&self.queue);
         if !queue.closed {
-            let (since, live, subscription) = (queue.put, AtomicBool::new(true), Mutex::new(subscription));
-            functions.push(Arc::new(Function { id, since, live, subscription, call: Mutex::new(call) }));
+            let (since, live, subscription) =
+                (queue.put, AtomicBool::new(true), Mutex::new(subscription));
+            functions.push(Arc::new(Function {
+                id,
+                since,
+                live,
+                subscription,
+                call: Mutex::new(call),
+            }));
         }
         id
     }
@@ -108,7 +124,9 @@ impl Hub {
     /// Returns whether there was such a subscription.
     pub(crate) fn remove_function(&self, id: SubscriptionId) -> bool {
         let mut functions = lock(&self.functions);
-        let Some(at) = functions.iter().position(|function| function.id == id) else { return false };
+        let Some(at) = functions.iter().position(|function| function.id == id) else {
+            return false;
+        };
         let removed = functions.remove(at);
         drop(functions);
         removed.live.store(false, Ordering::Release);
@@ -116,8 +134,8 @@ impl Hub {
         true
     }
 
-    /// Queues the events of a turn, then gives the answers: a subscriber receives a change before the callback of its write runs.
-    /// The thread is woken once for all of them.
+    /// Queues the events of a turn, then gives the answers: a subscriber receives a change before
+    /// the callback of its write runs. The thread is woken once for all of them.
     pub(crate) fn publish(&self, events: &[Event], answer: impl FnOnce()) {
         let heard = !events.is_empty() && !lock(&self.functions).is_empty();
         let mut queue = lock(&self.queue);
@@ -172,7 +190,8 @@ impl Hub {
         self.wake(queue);
     }
 
-    /// Marks the thread as waiting in the poll of this waker. Returns `false` if a callback is queued: then it must not wait.
+    /// Marks the thread as waiting in the poll of this waker. Returns `false` if a callback is
+    /// queued: then it must not wait.
     pub(crate) fn may_poll(&self, waker: &Arc<Waker>) -> bool {
         let mut queue = lock(&self.queue);
         queue.sleep = queue.is_empty().then(|| Sleep::InPoll(waker.clone()));
@@ -268,8 +287,8 @@ pub(crate) fn log_panic(panic: &(dyn Any + Send)) {
     });
 }
 
-/// Drops a reference to a function. It is the last one after an `off` during a call, and what the function owns may
-/// panic then.
+/// Drops a reference to a function. It is the last one after an `off` during a call, and what the
+/// function owns may panic then.
 fn drop_function(function: Arc<Function>) {
     let id = function.id;
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| drop(function))) {
@@ -314,7 +333,10 @@ mod tests {
 
     fn recorder() -> (Callback, Receiver<Notice>) {
         let (sender, receiver): (Sender<Notice>, _) = mpsc::channel();
-        (Box::new(move |notice| sender.send(notice.clone()).expect("the test still listens")), receiver)
+        (
+            Box::new(move |notice| sender.send(notice.clone()).expect("the test still listens")),
+            receiver,
+        )
     }
 
     fn next<T>(receiver: &Receiver<T>) -> T {

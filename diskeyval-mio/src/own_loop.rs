@@ -9,12 +9,14 @@ use diskeyval_host::StopReason;
 use crate::driver::Driving;
 use crate::threads::run_node;
 
-/// Runs a node in an event loop of yours instead of a thread ([`Node::with_driver`](crate::Node::with_driver)): the
-/// loop calls [`turn`](Driver::turn) whenever there is something to do.
+/// Runs a node in an event loop of yours instead of a thread
+/// ([`Node::with_driver`](crate::Node::with_driver)): the loop calls [`turn`](Driver::turn)
+/// whenever there is something to do.
 ///
-/// On Unix, a driver is an event source ([`mio::event::Source`]). Register it with your [`mio::Poll`] as readable,
-/// under any token, and wait no longer than [`timeout`](Driver::timeout) returns. On other systems, or without a
-/// `Poll`, call [`turn_within`](Driver::turn_within) in a loop: it waits by itself.
+/// On Unix, a driver is an event source ([`mio::event::Source`]). Register it with your
+/// [`mio::Poll`] as readable, under any token, and wait no longer than [`timeout`](Driver::timeout)
+/// returns. On other systems, or without a `Poll`, call [`turn_within`](Driver::turn_within) in a
+/// loop: it waits by itself.
 ///
 /// ```no_run
 /// use mio::{Events, Interest, Poll, Token};
@@ -40,14 +42,17 @@ use crate::threads::run_node;
 /// # }
 /// ```
 ///
-/// **The node makes no progress between two turns**, so the thread of the loop must not call blocking methods of the
-/// node: they would end as [`Refusal::Blocked`](crate::Refusal::Blocked), or never. There, send requests with [`submit`](crate::Node::submit), and get the answers with
-/// [`Pending::try_take`](crate::Pending::try_take) or [`Pending::on_complete`](crate::Pending::on_complete). Stop the
-/// node with [`stop`](crate::Node::stop). If the loop is busy for an election timeout, the node loses leadership.
+/// **The node makes no progress between two turns**, so the thread of the loop must not call
+/// blocking methods of the node: they would end as [`Refusal::Blocked`](crate::Refusal::Blocked),
+/// or never. There, send requests with [`submit`](crate::Node::submit), and get the answers with
+/// [`Pending::try_take`](crate::Pending::try_take) or
+/// [`Pending::on_complete`](crate::Pending::on_complete). Stop the node with
+/// [`stop`](crate::Node::stop). If the loop is busy for an election timeout, the node loses
+/// leadership.
 ///
 /// Dropping a driver stops its node without a transfer of leadership. Pending calls end as
-/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and connections are
-/// closed.
+/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and
+/// connections are closed.
 #[must_use = "the node does not live unless turns are taken"]
 pub struct Driver {
     /// `None` once the node has stopped.
@@ -61,29 +66,30 @@ impl Driver {
         Driver { driving: Some(driving), is_registered: false }
     }
 
-    /// Returns how long the loop may wait if no event arrives; `None` means without limit. Call this before each wait:
-    /// the value changes with every turn and with time.
+    /// Returns how long the loop may wait if no event arrives; `None` means without limit. Call
+    /// this before each wait: the value changes with every turn and with time.
     pub fn timeout(&self) -> Option<Duration> {
         self.driving.as_ref()?.max_wait()
     }
 
-    /// Handles everything that has arrived, and does not wait. You can call it at any time. Returns `Break` when the
-    /// node has stopped.
+    /// Handles everything that has arrived, and does not wait. You can call it at any time. Returns
+    /// `Break` when the node has stopped.
     ///
-    /// The last turn closes the connections. It blocks for up to a second until the peers have closed them, too, and
-    /// for up to 5 s more if the disk does not respond.
+    /// The last turn closes the connections. It blocks for up to a second until the peers have
+    /// closed them, too, and for up to 5 s more if the disk does not respond.
     pub fn turn(&mut self) -> ControlFlow<()> {
         self.step(Some(Duration::ZERO))
     }
 
-    /// Waits until there is something to do, for `span` at most, and then works as [`turn`](Driver::turn).
+    /// Waits until there is something to do, for `span` at most, and then works as
+    /// [`turn`](Driver::turn).
     pub fn turn_within(&mut self, span: Duration) -> ControlFlow<()> {
         let own = self.timeout();
         self.step(Some(own.map_or(span, |own| own.min(span))))
     }
 
-    /// Runs the node until it has stopped. The calling thread takes the place of `dkv-<id>-io`, so other
-    /// [threads](crate::Node#threads) of the node may take turns, too.
+    /// Runs the node until it has stopped. The calling thread takes the place of `dkv-<id>-io`, so
+    /// other [threads](crate::Node#threads) of the node may take turns, too.
     pub fn run(mut self) {
         self.driving.take().into_iter().for_each(run_node);
     }
@@ -92,8 +98,8 @@ impl Driver {
         let Some(driving) = &mut self.driving else { return ControlFlow::Break(()) };
         match driving.step(span) {
             None => {
-                // Later requests must end the next wait of the program, even if it does not call `timeout` before.
-                // `turn_within` looks for them itself.
+                // Later requests must end the next wait of the program, even if it does not call
+                // `timeout` before. `turn_within` looks for them itself.
                 if self.is_registered {
                     driving.max_wait();
                 }
@@ -125,8 +131,8 @@ impl fmt::Debug for Driver {
     }
 }
 
-/// The driver has a `Poll` of its own, which is readable in another one when it has events. A node that has stopped has
-/// none.
+/// The driver has a `Poll` of its own, which is readable in another one when it has events. A node
+/// that has stopped has none.
 #[cfg(unix)]
 mod source {
     use std::io;
@@ -145,12 +151,22 @@ mod source {
     }
 
     impl Source for Driver {
-        fn register(&mut self, registry: &Registry, token: Token, interests: Interest) -> io::Result<()> {
+        fn register(
+            &mut self,
+            registry: &Registry,
+            token: Token,
+            interests: Interest,
+        ) -> io::Result<()> {
             self.is_registered = true;
             self.fd().map_or(Ok(()), |fd| SourceFd(&fd).register(registry, token, interests))
         }
 
-        fn reregister(&mut self, registry: &Registry, token: Token, interests: Interest) -> io::Result<()> {
+        fn reregister(
+            &mut self,
+            registry: &Registry,
+            token: Token,
+            interests: Interest,
+        ) -> io::Result<()> {
             self.fd().map_or(Ok(()), |fd| SourceFd(&fd).reregister(registry, token, interests))
         }
 

@@ -13,15 +13,16 @@ use diskeyval_host::{Blocking, wait, within, without_waiting};
 use crate::notifier::{Hub, Job, log_panic};
 use crate::sync::lock;
 
-/// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit).
+/// The pending answer to a request that was sent, for example by
+/// [`Node::submit`](crate::Node::submit).
 ///
-/// Block for it with [`wait`](Pending::wait), check for it with [`try_take`](Pending::try_take), pass it to a
-/// callback with [`on_complete`](Pending::on_complete), or `.await` it on any executor. Dropping a `Pending`
-/// does not withdraw the request. A write then counts as [`Error::Unknown`], so it never takes effect after a
-/// later one was acknowledged.
+/// Block for it with [`wait`](Pending::wait), check for it with [`try_take`](Pending::try_take),
+/// pass it to a callback with [`on_complete`](Pending::on_complete), or `.await` it on any
+/// executor. Dropping a `Pending` does not withdraw the request. A write then counts as
+/// [`Error::Unknown`], so it never takes effect after a later one was acknowledged.
 ///
-/// The answer always arrives: within the time limit of the request, or when the node stops. It is returned
-/// once. After that, `wait`, `on_complete` and `.await` panic.
+/// The answer always arrives: within the time limit of the request, or when the node stops. It is
+/// returned once. After that, `wait`, `on_complete` and `.await` panic.
 #[doc(alias = "future")]
 #[doc(alias = "promise")]
 #[must_use = "the request has been made; dropping this only means not to learn what became of it"]
@@ -43,8 +44,8 @@ impl<T> Pending<T> {
         wait(self.answer)
     }
 
-    /// Blocks for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait
-    /// again. If the answer was returned before, this waits for all of `span`.
+    /// Blocks for the answer, for `span` at most. Returns `None` if it has not arrived; you can
+    /// then wait again. If the answer was returned before, this waits for all of `span`.
     pub fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
         wait(within(&Blocking, span, poll_fn(|context| self.answer.poll_answer(context))))
     }
@@ -56,9 +57,10 @@ impl<T> Pending<T> {
 
     /// Passes the answer to `f` when it arrives.
     ///
-    /// `f` runs on the thread of the node that also runs the callbacks of [`Node::on`](crate::Node::on). It
-    /// may call the node and block, but delays the callbacks after it. The number of callbacks that wait
-    /// there is not limited. If the node has stopped, `f` runs at once on the calling thread.
+    /// `f` runs on the thread of the node that also runs the callbacks of
+    /// [`Node::on`](crate::Node::on). It may call the node and block, but delays the callbacks
+    /// after it. The number of callbacks that wait there is not limited. If the node has stopped,
+    /// `f` runs at once on the calling thread.
     pub fn on_complete(self, f: impl FnOnce(Result<T, Error>) + Send + 'static)
     where
         T: Send + 'static,
@@ -66,15 +68,15 @@ impl<T> Pending<T> {
         self.call_back(f, false);
     }
 
-    /// Passes the answer to `f` on the [thread](crate::Node#threads) that runs the node. That saves up to two
-    /// switches between threads for each request.
+    /// Passes the answer to `f` on the [thread](crate::Node#threads) that runs the node. That saves
+    /// up to two switches between threads for each request.
     ///
-    /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing.
-    /// `f` may send further requests by the calls that return a `Pending`, and read keys and views of the
-    /// same node with [`Read::Local`](crate::Read::Local). A call that would wait for a node panics instead;
-    /// a panic is logged, and harms nothing else. `f` can run before the callbacks of
-    /// [`Node::on`](crate::Node::on) have seen the change of its write. If the answer has arrived already,
-    /// this does the same as [`on_complete`](Pending::on_complete).
+    /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers
+    /// nothing. `f` may send further requests by the calls that return a `Pending`, and read keys
+    /// and views of the same node with [`Read::Local`](crate::Read::Local). A call that would wait
+    /// for a node panics instead; a panic is logged, and harms nothing else. `f` can run before the
+    /// callbacks of [`Node::on`](crate::Node::on) have seen the change of its write. If the answer
+    /// has arrived already, this does the same as [`on_complete`](Pending::on_complete).
     ///
     /// ```
     /// # fn example(node: &diskeyval_mio::Node) {
@@ -109,8 +111,8 @@ impl<T> Pending<T> {
     }
 }
 
-/// A function that waits for an answer. The node only wakes it: the thread that runs the function also takes
-/// the answer, which leaves less to do for the node's thread.
+/// A function that waits for an answer. The node only wakes it: the thread that runs the function
+/// also takes the answer, which leaves less to do for the node's thread.
 struct Call<T, F> {
     state: Mutex<Option<(Answer<T>, F)>>,
     hub: Arc<Hub>,
@@ -169,7 +171,9 @@ mod tests {
 
     fn pair_on(hub: &Arc<Hub>) -> (Promise, Pending<u64>) {
         let (promise, answer) =
-            Promise::new(|answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None });
+            Promise::new(
+                |answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None },
+            );
         (promise, Pending::new(answer, hub.clone()))
     }
 

@@ -9,11 +9,12 @@ use diskeyval_core::host::{self, wait};
 pub struct SignalGuard(pub(crate) host::SignalGuard);
 
 impl SignalGuard {
-    /// Blocks until the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
+    /// Blocks until the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of
+    /// its own.
     ///
-    /// A signal that arrives during this call ends neither the node nor the process. The program finishes its
-    /// work, and calls [`end`](crate::Store::end) or drops this guard. It keeps its locks meanwhile. A second
-    /// Ctrl-C still ends the process at once.
+    /// A signal that arrives during this call ends neither the node nor the process. The program
+    /// finishes its work, and calls [`end`](crate::Store::end) or drops this guard. It keeps its
+    /// locks meanwhile. A second Ctrl-C still ends the process at once.
     ///
     /// ```no_run
     /// # fn example(node: diskeyval_mio::Node) -> Result<(), Box<dyn std::error::Error>> {

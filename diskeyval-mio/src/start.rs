@@ -32,7 +32,8 @@ impl Node {
     /// Starts a node on a thread of its own, and blocks until it has read its directory.
     /// [Details](Async::start)
     ///
-    /// To be able to cancel a start, create the node with [`with_driver`](Node::with_driver) instead.
+    /// To be able to cancel a start, create the node with [`with_driver`](Node::with_driver)
+    /// instead.
     #[doc(alias = "diskeyval")]
     pub fn start(config: Config) -> Result<Node, StartError> {
         Node::start_on(bind(&config)?, config)
@@ -43,12 +44,12 @@ impl Node {
         start_with(listener, config, Files::new)
     }
 
-    /// Creates a node that runs in an event loop of yours instead of the thread `dkv-<id>-io`. It listens at
-    /// once, and makes progress only when the loop calls [`Driver::turn`].
+    /// Creates a node that runs in an event loop of yours instead of the thread `dkv-<id>-io`. It
+    /// listens at once, and makes progress only when the loop calls [`Driver::turn`].
     ///
-    /// With `persistence`, [`wait_open`](Node::wait_open) returns whether the node could read its directory.
-    /// Until then, any thread can cancel the start with [`stop`](Node::stop), [`end`](Node::end), or by
-    /// dropping the last handle:
+    /// With `persistence`, [`wait_open`](Node::wait_open) returns whether the node could read its
+    /// directory. Until then, any thread can cancel the start with [`stop`](Node::stop),
+    /// [`end`](Node::end), or by dropping the last handle:
     ///
     /// ```no_run
     /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -62,18 +63,21 @@ impl Node {
     /// ```
     ///
     /// # Errors
-    /// The configuration is invalid, or the address or the directory cannot be used. The files in the
-    /// directory are read later: their errors come from [`wait_open`](Node::wait_open).
+    /// The configuration is invalid, or the address or the directory cannot be used. The files in
+    /// the directory are read later: their errors come from [`wait_open`](Node::wait_open).
     pub fn with_driver(config: Config) -> Result<(Node, Driver), StartError> {
         Node::with_driver_on(bind(&config)?, config)
     }
 
-    /// Creates a node on a listener that is already bound, as [`start_on`](Node::start_on) does, and leaves
-    /// it to you to run it, as [`with_driver`](Node::with_driver) does.
+    /// Creates a node on a listener that is already bound, as [`start_on`](Node::start_on) does,
+    /// and leaves it to you to run it, as [`with_driver`](Node::with_driver) does.
     ///
     /// # Errors
     /// As [`with_driver`](Node::with_driver).
-    pub fn with_driver_on(listener: TcpListener, config: Config) -> Result<(Node, Driver), StartError> {
+    pub fn with_driver_on(
+        listener: TcpListener,
+        config: Config,
+    ) -> Result<(Node, Driver), StartError> {
         let (node, driving) = make_with(listener, config, Files::new)?;
         Ok((node, Driver::new(driving)))
     }
@@ -147,8 +151,11 @@ fn with_threads<K>(
     limits: &Limits,
 ) -> Result<(Store<K>, Driving), StartError> {
     let hub = Arc::new(Hub::new(limits));
-    let shared =
-        Arc::new(Shared { node: started.handle.shared().clone(), hub: hub.clone(), loans: Loans::default() });
+    let shared = Arc::new(Shared {
+        node: started.handle.shared().clone(),
+        hub: hub.clone(),
+        loans: Loans::default(),
+    });
     let publisher = hub.clone();
     deliver_through(&mut started.driver, move |events, answer| publisher.publish(events, answer));
     serve_ports(&started, wait_of_port(shared.clone()))?;

@@ -17,9 +17,9 @@ use crate::pending::Pending;
 use crate::sync::lock;
 use crate::threads::run_node;
 
-/// A handle to a linearizable map from bytes to bytes that all nodes of a cluster share. [`Node`] and
-/// [`Client`] are its two kinds, so a function can take either. [`AnyStore`] is either one, as a
-/// configuration says.
+/// A handle to a linearizable map from bytes to bytes that all nodes of a cluster share. [`Node`]
+/// and [`Client`] are its two kinds, so a function can take either. [`AnyStore`] is either one, as
+/// a configuration says.
 ///
 /// ```no_run
 /// use diskeyval_mio::{Error, Store};
@@ -29,51 +29,57 @@ use crate::threads::run_node;
 /// }
 /// ```
 ///
-/// A handle is cheap to clone, and all clones refer to the same node or client. All methods take `&self` and
-/// can be called from any thread.
+/// A handle is cheap to clone, and all clones refer to the same node or client. All methods take
+/// `&self` and can be called from any thread.
 ///
-/// Each method blocks on the [async method](Async) of the same name. *Details* leads there, to its errors,
-/// limits and examples: leave out each `.await`.
+/// Each method blocks on the [async method](Async) of the same name. *Details* leads there, to its
+/// errors, limits and examples: leave out each `.await`.
 pub struct Store<K> {
     store: Async<K>,
     threads: Arc<Threads>,
 }
 
-/// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the cluster share.
+/// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the
+/// cluster share.
 ///
-/// **Calls block the thread.** In axum, tokio or any other async program use `diskeyval-smol`, which has the
-/// same names: in an async handler, a call of this crate delays unrelated requests. If it must be this crate,
-/// use `spawn_blocking`, or await the [`Pending`] that [`submit`](Node::submit) returns.
+/// **Calls block the thread.** In axum, tokio or any other async program use `diskeyval-smol`,
+/// which has the same names: in an async handler, a call of this crate delays unrelated requests.
+/// If it must be this crate, use `spawn_blocking`, or await the [`Pending`] that
+/// [`submit`](Node::submit) returns.
 ///
-/// A handle is cheap to clone. Reads and writes block for `proposal_timeout` at most (2 s by default);
-/// [`with_timeout`](Node::with_timeout) returns a handle with another limit.
+/// A handle is cheap to clone. Reads and writes block for `proposal_timeout` at most (2 s by
+/// default); [`with_timeout`](Node::with_timeout) returns a handle with another limit.
 ///
-/// [`end`](Node::end) stops the node, and returns when its directory is free for another one. Dropping the
-/// last handle stops it, too, but waits only for the release of dropped locks and leases, for 1 s at most.
+/// [`end`](Node::end) stops the node, and returns when its directory is free for another one.
+/// Dropping the last handle stops it, too, but waits only for the release of dropped locks and
+/// leases, for 1 s at most.
 ///
 /// # Threads
 ///
 /// - `dkv-<id>-io` runs the protocol and all sockets, unless an event loop of yours does
 ///   ([`with_driver`](Node::with_driver)).
-/// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and [`Pending::on_complete`].
-///   While callbacks of answers are short and frequent, it runs the protocol between them, in place of the
-///   first thread. That thread takes over again after 2 ms if a callback is slow or blocks.
+/// - `dkv-<id>-events` runs callbacks: the functions given to [`on`](Node::on) and
+///   [`Pending::on_complete`]. While callbacks of answers are short and frequent, it runs the
+///   protocol between them, in place of the first thread. That thread takes over again after 2 ms
+///   if a callback is slow or blocks.
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
-/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). On Linux, it runs the
-///   protocol in the same way while frequent requests come one at a time. `dkv-<id>-redis-files` watches the
-///   files of the port.
-/// - `dkv-<id>-certs` runs for each check of the certificate files (`tls_files`), and `dkv-<id>-dns` resolves
-///   names.
-/// - `dkv-<id>-stop` waits for the program to drop its locks, if it holds any when the node is asked to stop.
+/// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). On Linux, it
+///   runs the protocol in the same way while frequent requests come one at a time.
+///   `dkv-<id>-redis-files` watches the files of the port.
+/// - `dkv-<id>-certs` runs for each check of the certificate files (`tls_files`), and
+///   `dkv-<id>-dns` resolves names.
+/// - `dkv-<id>-stop` waits for the program to drop its locks, if it holds any when the node is
+///   asked to stop.
 /// - `dkv-watchdog`, one for the whole process, ends the calls of a node whose thread is
 ///   [blocked](crate::Refusal::Blocked).
 pub type Node = Store<kind::Node>;
 
-/// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
+/// A program that uses a cluster without being a member. Its methods do what those of a [`Node`]
+/// do.
 ///
-/// A client is connected to one node at a time, and goes on with another one if that is gone or cannot serve.
-/// Its writes are applied exactly once, whatever nodes they were sent to, its reads never go back, its
-/// watches continue, and its leases stay alive.
+/// A client is connected to one node at a time, and goes on with another one if that is gone or
+/// cannot serve. Its writes are applied exactly once, whatever nodes they were sent to, its reads
+/// never go back, its watches continue, and its leases stay alive.
 ///
 /// The cluster has to allow it: [`Config::allow`](crate::Config::allow), or
 /// `diskeyval node --allow-client NAME`. Its certificate names it, with the URI
@@ -93,14 +99,14 @@ pub type Node = Store<kind::Node>;
 /// # }
 /// ```
 ///
-/// A handle is cheap to clone. Calls block for the [timeout](crate::ClientConfig::timeout) at most, and fail
-/// as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If the nodes do not
-/// allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The client ends when its last
-/// handle, lease, lock, watcher and mirror are dropped.
+/// A handle is cheap to clone. Calls block for the [timeout](crate::ClientConfig::timeout) at most,
+/// and fail as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If
+/// the nodes do not allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The
+/// client ends when its last handle, lease, lock, watcher and mirror are dropped.
 pub type Client = Store<kind::Client>;
 
-/// A [`Node`] or a [`Client`], with the methods that both have. Use it in a program that is a member in some
-/// deployments and a client in others.
+/// A [`Node`] or a [`Client`], with the methods that both have. Use it in a program that is a
+/// member in some deployments and a client in others.
 ///
 /// ```no_run
 /// use diskeyval_mio::{AnyStore, StoreConfig};
@@ -122,16 +128,18 @@ struct Threads {
 
 /// # Shutdown
 impl<K> Store<K> {
-    /// Stops the node and waits until it has stopped. **Drop your locks first.** [Details](Async::end)
+    /// Stops the node and waits until it has stopped. **Drop your locks first.**
+    /// [Details](Async::end)
     ///
     /// This also waits for running callbacks, and may be called in one. A node of
-    /// [`with_driver`](Node::with_driver) stops only while its loop takes turns, so do not call this on the
-    /// thread of the loop.
+    /// [`with_driver`](Node::with_driver) stops only while its loop takes turns, so do not call
+    /// this on the thread of the loop.
     #[doc(alias = "shutdown")]
     #[doc(alias = "close")]
     pub fn end(&self) {
         wait(self.store.end());
-        // The threads run on if the node is blocked, or if a client still renews the locks of its program.
+        // The threads run on if the node is blocked, or if a client still renews the locks of its
+        // program.
         let is_blocked = self.handle().shared().published.read(|state| state.end.is_none());
         if is_blocked || self.handle().is_retired() {
             return;
@@ -162,7 +170,8 @@ impl<K> Store<K> {
         let thread = thread::Builder::new().name(format!("dkv-{}-io", self.id()));
         // If there is no thread, `driving` is dropped, which stops the node.
         let thread = thread.spawn(move || run_node(driving));
-        lock(&self.threads.running).push(thread.map_err(|source| StartError::io("start a thread", source))?);
+        lock(&self.threads.running)
+            .push(thread.map_err(|source| StartError::io("start a thread", source))?);
         Ok(())
     }
 
@@ -206,8 +215,8 @@ impl From<Client> for AnyStore {
     }
 }
 
-/// Returns the async store inside. Its timers work only within [`host::wait`], so it does not suit an
-/// executor.
+/// Returns the async store inside. Its timers work only within [`host::wait`], so it does not suit
+/// an executor.
 impl<K> From<Store<K>> for Async<K> {
     fn from(blocking: Store<K>) -> Async<K> {
         blocking.store
@@ -215,8 +224,8 @@ impl<K> From<Store<K>> for Async<K> {
 }
 
 impl Threads {
-    /// Takes the threads of the node. A forked child has none, and must neither join nor detach those of its
-    /// parent.
+    /// Takes the threads of the node. A forked child has none, and must neither join nor detach
+    /// those of its parent.
     fn take(&self) -> Vec<JoinHandle<()>> {
         let mut threads = std::mem::take(&mut *lock(&self.running));
         if self.hub.is_forked() {

@@ -1,10 +1,11 @@
 //! The threads of a node, and which of them runs the driver.
 //!
-//! The io thread owns the driver, and the events thread runs the callbacks. Each answer for a callback would
-//! wake the events thread, and the next request the io thread. So while callbacks are short and frequent, the
-//! events thread borrows the driver, and takes turns between callbacks. It puts the driver down before each
-//! callback: if one is slow or blocks, the io thread takes the driver back. On Linux, the thread of the Redis
-//! port borrows the driver, too (`threads/redis.rs`).
+//! The io thread owns the driver, and the events thread runs the callbacks. Each answer for a
+//! callback would wake the events thread, and the next request the io thread. So while callbacks
+//! are short and frequent, the events thread borrows the driver, and takes turns between callbacks.
+//! It puts the driver down before each callback: if one is slow or blocks, the io thread takes the
+//! driver back. On Linux, the thread of the Redis port borrows the driver, too
+//! (`threads/redis.rs`).
 
 #[cfg_attr(not(all(target_os = "linux", feature = "redis")), path = "threads/no_redis_loan.rs")]
 mod redis;
@@ -90,7 +91,8 @@ pub(crate) fn run_callbacks(shared: &Shared) {
     });
 }
 
-/// Whether recent callbacks took less time than a loan saves. Longer ones are better run beside the driver.
+/// Whether recent callbacks took less time than a loan saves. Longer ones are better run beside the
+/// driver.
 #[derive(Default)]
 struct Balance {
     /// The time that was saved, less the time of the callbacks, plus [`Balance::EVEN`].
@@ -99,13 +101,14 @@ struct Balance {
 }
 
 impl Balance {
-    /// The largest credit and debt. After a callback that has blocked, later ones make up for its delay
-    /// before the next loan.
+    /// The largest credit and debt. After a callback that has blocked, later ones make up for its
+    /// delay before the next loan.
     const EVEN: Duration = PATIENCE;
 
     /// Adds a run of callbacks. Returns `true` if a loan pays.
     fn add(&mut self, run: &Run) -> bool {
-        let is_frequent = self.last_answer.is_some_and(|at| run.began.duration_since(at) < PATIENCE);
+        let is_frequent =
+            self.last_answer.is_some_and(|at| run.began.duration_since(at) < PATIENCE);
         if run.answers > 0 {
             self.shifted += SAVED_PER_RUN + SAVED_PER_ANSWER.saturating_mul(run.answers);
             self.last_answer = Some(run.began + run.took);
@@ -133,8 +136,9 @@ mod tests {
 
     #[test]
     fn a_loan_pays_only_for_short_and_frequent_callbacks_of_answers() {
-        let pays =
-            |answers, took, pause| verdicts(&mut Balance::default(), answers, took, pause).contains(&true);
+        let pays = |answers, took, pause| {
+            verdicts(&mut Balance::default(), answers, took, pause).contains(&true)
+        };
         assert!(pays(1, 5, 100));
         assert!(pays(100, 200, 100));
         assert!(!pays(1, 200, 100), "slow");

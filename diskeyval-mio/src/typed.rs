@@ -4,14 +4,17 @@ use std::fmt;
 
 use bytes::Bytes;
 use diskeyval_core::host::store::Typed as Async;
-use diskeyval_core::host::{Commit, Deleted, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait};
+use diskeyval_core::host::{
+    Commit, Deleted, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait,
+};
 use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::{Mirror, Watcher};
 
-/// A handle to the store for values of type `T`. **With postcard, `T` must never change.** [Details](Async)
+/// A handle to the store for values of type `T`. **With postcard, `T` must never change.**
+/// [Details](Async)
 pub struct Typed<'n, T>(pub(crate) Async<'n, T>);
 
 impl<T> Typed<'_, T> {
@@ -33,17 +36,25 @@ impl<T> Typed<'_, T> {
 }
 
 impl<T: Serialize> Typed<'_, T> {
-    /// Returns the operation of a [batch](crate::Node::batch) that sets a key. [Details](Async::set_op)
+    /// Returns the operation of a [batch](crate::Node::batch) that sets a key.
+    /// [Details](Async::set_op)
     pub fn set_op(&self, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
         self.0.set_op(key, value)
     }
 
-    /// Sets the value of a key in a [transaction](crate::Node::transaction). [Details](Async::set_in)
-    pub fn set_in(&self, transaction: &mut Transaction, key: impl IntoBytes, value: &T) -> Result<(), Error> {
+    /// Sets the value of a key in a [transaction](crate::Node::transaction).
+    /// [Details](Async::set_in)
+    pub fn set_in(
+        &self,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+        value: &T,
+    ) -> Result<(), Error> {
         self.0.set_in(transaction, key, value)
     }
 
-    /// Sets the value of a key in a transaction, and lets the key expire. [Details](Async::set_in_with)
+    /// Sets the value of a key in a transaction, and lets the key expire.
+    /// [Details](Async::set_in_with)
     pub fn set_in_with(
         &self,
         transaction: &mut Transaction,
@@ -84,7 +95,8 @@ impl<T: Serialize> Typed<'_, T> {
         wait(self.0.set_with(key, value, expiry))
     }
 
-    /// Sets the value of a key if the key is as `expect` says. [Details](Async::compare_and_set_with)
+    /// Sets the value of a key if the key is as `expect` says.
+    /// [Details](Async::compare_and_set_with)
     pub fn compare_and_set_with(
         &self,
         key: impl IntoBytes,
@@ -107,13 +119,22 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     }
 
     /// Sets the value of a key if the key is as expected. [Details](Async::compare_and_set)
-    pub fn compare_and_set(&self, key: impl IntoBytes, expect: Option<&T>, value: &T) -> Result<Swap, Error> {
+    pub fn compare_and_set(
+        &self,
+        key: impl IntoBytes,
+        expect: Option<&T>,
+        value: &T,
+    ) -> Result<Swap, Error> {
         wait(self.0.compare_and_set(key, expect, value))
     }
 
     /// Replaces the value of a key by the result of `change`, which may run several times.
     /// [Details](Async::update)
-    pub fn update(&self, key: impl IntoBytes, change: impl FnMut(Option<T>) -> T) -> Result<Commit, Error> {
+    pub fn update(
+        &self,
+        key: impl IntoBytes,
+        change: impl FnMut(Option<T>) -> T,
+    ) -> Result<Commit, Error> {
         wait(self.0.update(key, change))
     }
 
@@ -137,8 +158,13 @@ impl<T: DeserializeOwned + Send + Sync + 'static> Typed<'_, T> {
 }
 
 impl<T: DeserializeOwned> Typed<'_, T> {
-    /// Returns the value of a key in a [transaction](crate::Node::transaction). [Details](Async::get_in)
-    pub fn get_in(&self, transaction: &mut Transaction, key: impl IntoBytes) -> Result<Option<T>, Error> {
+    /// Returns the value of a key in a [transaction](crate::Node::transaction).
+    /// [Details](Async::get_in)
+    pub fn get_in(
+        &self,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+    ) -> Result<Option<T>, Error> {
         self.0.get_in(transaction, key)
     }
 
@@ -152,8 +178,13 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         self.0.range_in(transaction, scan)
     }
 
-    /// Returns the value of a key, and changes when the key expires. [Details](Async::get_and_expire)
-    pub fn get_and_expire(&self, key: impl IntoBytes, expiry: impl Into<Expiry>) -> Result<Option<T>, Error> {
+    /// Returns the value of a key, and changes when the key expires.
+    /// [Details](Async::get_and_expire)
+    pub fn get_and_expire(
+        &self,
+        key: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Result<Option<T>, Error> {
         wait(self.0.get_and_expire(key, expiry))
     }
 
@@ -168,7 +199,11 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     }
 
     /// Returns the value of a key with its revision. [Details](Async::get_versioned)
-    pub fn get_versioned(&self, key: impl IntoBytes, read: Read) -> Result<Option<Versioned<T>>, Error> {
+    pub fn get_versioned(
+        &self,
+        key: impl IntoBytes,
+        read: Read,
+    ) -> Result<Option<Versioned<T>>, Error> {
         wait(self.0.get_versioned(key, read))
     }
 
@@ -182,7 +217,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         wait(self.0.watch(watch)).map(Watcher)
     }
 
-    /// Reports the present keys with a prefix, then every update of them. [Details](Async::watch_prefix)
+    /// Reports the present keys with a prefix, then every update of them.
+    /// [Details](Async::watch_prefix)
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
         wait(self.0.watch_prefix(prefix)).map(Watcher)
     }

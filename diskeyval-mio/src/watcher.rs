@@ -6,14 +6,15 @@ use std::time::Duration;
 use diskeyval_core::host::{self, WatchEvent, wait};
 use diskeyval_core::{Error, Position, Update};
 
-/// The updates of a range of keys, each once and in order. This iterator blocks until the next event.
-/// [Details](host::Watcher)
+/// The updates of a range of keys, each once and in order. This iterator blocks until the next
+/// event. [Details](host::Watcher)
 #[doc(alias = "Subscription")]
 #[must_use = "a watcher reports nothing unless it is asked for the next event"]
 pub struct Watcher<U = Update>(pub(crate) host::Watcher<U>);
 
 impl<U> Watcher<U> {
-    /// Waits for the next event, for `span` at most, and returns it. [Details](host::Watcher::next_timeout)
+    /// Waits for the next event, for `span` at most, and returns it.
+    /// [Details](host::Watcher::next_timeout)
     pub fn next_timeout(&mut self, span: Duration) -> Option<WatchEvent<U>> {
         wait(self.0.next_timeout(span))
     }
@@ -23,7 +24,8 @@ impl<U> Watcher<U> {
         self.0.try_next()
     }
 
-    /// Returns the position after the last event that was returned. [Details](host::Watcher::position)
+    /// Returns the position after the last event that was returned.
+    /// [Details](host::Watcher::position)
     pub fn position(&self) -> Position {
         self.0.position()
     }
@@ -34,8 +36,8 @@ impl<U> Watcher<U> {
         self.0.is_complete()
     }
 
-    /// Returns `true` if the watch has ended, because the node has stopped for example, and all events were
-    /// read. [Details](host::Watcher::is_over)
+    /// Returns `true` if the watch has ended, because the node has stopped for example, and all
+    /// events were read. [Details](host::Watcher::is_over)
     pub fn is_over(&self) -> bool {
         self.0.is_over()
     }

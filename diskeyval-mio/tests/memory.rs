@@ -1,5 +1,5 @@
-//! The memory of three real nodes follows the formula of `docs/internals/memory-model.md`. The allocator counts for all threads, so this is a
-//! process of its own, with one test.
+//! The memory of three real nodes follows the formula of `docs/internals/memory-model.md`. The
+//! allocator counts for all threads, so this is a process of its own, with one test.
 
 use std::alloc::System;
 use std::io::{BufRead, BufReader, Write};
@@ -26,7 +26,8 @@ const WRITES: usize = MEMORY / 32;
 const MAX_VALUE: usize = 128 * KIB;
 const APPEND_WINDOW: usize = 512 * KIB;
 
-/// Returns the formula for a node with so much data. One batch of this test is in progress at a time.
+/// Returns the formula for a node with so much data. One batch of this test is in progress at a
+/// time.
 fn formula(data: usize) -> usize {
     let connections = 2 * APPEND_WINDOW;
     2 * data + (LOG + HISTORY) * 3 / 2 + WRITES + connections
@@ -67,17 +68,25 @@ impl Nodes {
     #[track_caller]
     fn check(&self, data: usize) {
         let each = allocated().saturating_sub(self.at_start) / 3;
-        assert!(each <= formula(data), "a node holds {each} bytes, and the formula allows {}", formula(data));
+        assert!(
+            each <= formula(data),
+            "a node holds {each} bytes, and the formula allows {}",
+            formula(data)
+        );
     }
 
-    /// Writes a batch, as soon as there is room in the log. Returns `false` if the quota refuses it.
+    /// Writes a batch, as soon as there is room in the log. Returns `false` if the quota refuses
+    /// it.
     fn write(&self, ops: &[Op]) -> bool {
         loop {
             match self.cluster.node(0).batch(ops.to_vec()) {
                 Ok(_) => return true,
                 Err(Error::Refused(Refusal::OutOfMemory { .. })) => return false,
                 Err(Error::Refused(Refusal::LogFull { .. })) => {
-                    self.cluster.leader(AGES).and_then(|leader| leader.snapshot()).expect("a snapshot");
+                    self.cluster
+                        .leader(AGES)
+                        .and_then(|leader| leader.snapshot())
+                        .expect("a snapshot");
                 }
                 Err(error) => assert!(error.is_retryable(), "{error}"),
             }
@@ -88,18 +97,25 @@ impl Nodes {
         let value = vec![1; size];
         let each = (MAX_VALUE / (size + 400)).max(1);
         let mut batches = 0;
-        let keys = |batch: usize| (batch * each..(batch + 1) * each).map(|key| format!("key:{key:012}"));
-        while self.write(&keys(batches).map(|key| Op::set(key, value.clone())).collect::<Vec<_>>()) {
+        let keys =
+            |batch: usize| (batch * each..(batch + 1) * each).map(|key| format!("key:{key:012}"));
+        while self.write(&keys(batches).map(|key| Op::set(key, value.clone())).collect::<Vec<_>>())
+        {
             batches += 1;
             self.check(QUOTA);
         }
         let used = self.cluster.node(0).status().expect("it runs").state_bytes;
-        assert!((QUOTA - 2 * MAX_VALUE..=QUOTA).contains(&used), "{used} bytes of values of {size}");
+        assert!(
+            (QUOTA - 2 * MAX_VALUE..=QUOTA).contains(&used),
+            "{used} bytes of values of {size}"
+        );
         // A program holds all pairs of a view, while each is overwritten.
         let view = self.cluster.node(0).view().expect("it runs");
         let lent = view.iter().count();
         for batch in 0..batches {
-            assert!(self.write(&keys(batch).map(|key| Op::set(key, value.clone())).collect::<Vec<_>>()));
+            assert!(
+                self.write(&keys(batch).map(|key| Op::set(key, value.clone())).collect::<Vec<_>>())
+            );
             self.check(QUOTA);
         }
         assert!(lent >= batches * each);
@@ -112,7 +128,8 @@ impl Nodes {
         self.check(0);
     }
 
-    /// Waits until all nodes have applied everything, and have written the snapshot that may keep former values.
+    /// Waits until all nodes have applied everything, and have written the snapshot that may keep
+    /// former values.
     fn settle(&self) {
         for node in self.cluster.nodes() {
             node.view_with(Read::Linearizable).and_then(|_| node.snapshot()).expect("a snapshot");
@@ -138,10 +155,12 @@ fn nodes_hold_no_more_than_the_formula() {
     }
 
     // Connections that have sent one large request each, and stay open.
-    let request = [format!("*2\r\n$4\r\nECHO\r\n${MAX_VALUE}\r\n").as_bytes(), &large, b"\r\n"].concat();
+    let request =
+        [format!("*2\r\n$4\r\nECHO\r\n${MAX_VALUE}\r\n").as_bytes(), &large, b"\r\n"].concat();
     let connect = |_| {
         let mut connection =
-            TcpStream::connect(nodes.cluster.node(0).redis_addr().expect("a port")).expect("it listens");
+            TcpStream::connect(nodes.cluster.node(0).redis_addr().expect("a port"))
+                .expect("it listens");
         connection.write_all(&request).expect("it reads");
         assert_eq!(BufReader::new(&connection).split(b'\n').take(2).flatten().count(), 2);
         connection
@@ -156,7 +175,8 @@ fn nodes_hold_no_more_than_the_formula() {
     std::io::Read::read_to_string(&mut &connections[0], &mut info).expect("text");
     assert!(info.contains(&format!("used_memory:221\r\nmaxmemory:{QUOTA}\r\n")), "{info}");
 
-    // A long answer whose caller has only begun to read. Escapes make it six times as long as the state.
+    // A long answer whose caller has only begun to read. Escapes make it six times as long as the
+    // state.
     #[cfg(unix)]
     {
         assert!((0..32).all(|key| nodes.write(&[Op::set(format!("{key}"), large.clone())])));
@@ -166,7 +186,11 @@ fn nodes_hold_no_more_than_the_formula() {
             BufReader::new(std::os::unix::net::UnixStream::connect(socket).expect("it listens")),
             allocated(),
         );
-        caller.get_mut().write_all(b"state\n").and_then(|()| caller.fill_buf().map(drop)).expect("an answer");
+        caller
+            .get_mut()
+            .write_all(b"state\n")
+            .and_then(|()| caller.fill_buf().map(drop))
+            .expect("an answer");
         let held = allocated().saturating_sub(before);
         let length = caller.skip_until(b'\n').expect("the rest");
         assert!(length > 16 * MIB && held < 4 * MIB, "{held} of {length} bytes are in memory");

@@ -1,5 +1,5 @@
-//! Suites that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of mio's adapter, in a loop
-//! of the program's own, on smol, and on the example adapter for tokio.
+//! Suites that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of
+//! mio's adapter, in a loop of the program's own, on smol, and on the example adapter for tokio.
 
 use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
@@ -21,7 +21,10 @@ mod on_tokio;
 mod suites;
 
 fn main() -> ExitCode {
-    suites::main(&[("conformance", || conformance::main(&Mixed)), ("duties", || duties::main(&Mixed))])
+    suites::main(&[
+        ("conformance", || conformance::main(&Mixed)),
+        ("duties", || duties::main(&Mixed)),
+    ])
 }
 
 struct Mixed;
@@ -72,7 +75,8 @@ impl Node for Started {
             Started::Mio(node) => node.stop(),
             Started::OwnLoop(node, looping) => {
                 node.stop();
-                if let Some(looping) = looping.lock().unwrap_or_else(PoisonError::into_inner).take() {
+                if let Some(looping) = looping.lock().unwrap_or_else(PoisonError::into_inner).take()
+                {
                     looping.join().expect("it does not panic");
                 }
             }
@@ -116,7 +120,8 @@ fn run_loop(mut driver: Driver) {
 
 fn start_in_own_loop(config: Config) -> Result<Started, String> {
     let is_kept = config.persistence.is_some();
-    let (node, driver) = diskeyval_mio::Node::with_driver(config).map_err(|error| error.to_string())?;
+    let (node, driver) =
+        diskeyval_mio::Node::with_driver(config).map_err(|error| error.to_string())?;
     let looping = thread::spawn(move || run_loop(driver));
     if is_kept && let Err(fault) = node.wait_open() {
         looping.join().map_err(|_| "the loop panicked")?;

@@ -1,5 +1,5 @@
-//! Measures how long the checker takes for generated histories. With a FILE as argument, the first history is
-//! also written there.
+//! Measures how long the checker takes for generated histories. With a FILE as argument, the first
+//! history is also written there.
 //!
 //! `cargo run --release -p diskeyval-sim --example timing [-- FILE]`
 
@@ -26,11 +26,17 @@ fn main() -> Result<(), Box<dyn Error>> {
         ("the same without events and revisions", no_events.clone()),
         ("the same on one key", one_key.clone()),
         ("on one key, 10 % unknown", Plan { unknown: 100, ..one_key.clone() }),
-        ("on one key, 64 clients, 10 % unknown", Plan { clients: 64, unknown: 100, ..one_key.clone() }),
+        (
+            "on one key, 64 clients, 10 % unknown",
+            Plan { clients: 64, unknown: 100, ..one_key.clone() },
+        ),
         ("on one key, 16 clients, 50 % unknown", Plan { unknown: 500, ..one_key.clone() }),
         ("on one key, half compare-and-sets", Plan { swaps: 500, unknown: 30, ..one_key.clone() }),
         ("on one key, half deletes", Plan { deletes: 500, unknown: 30, ..one_key }),
-        ("1,000,000 operations on 1,000 keys", Plan { operations: 1_000_000, keys: 1000, ..no_events }),
+        (
+            "1,000,000 operations on 1,000 keys",
+            Plan { operations: 1_000_000, keys: 1000, ..no_events },
+        ),
     ];
     let mut out = io::stdout().lock();
     let mut file = std::env::args_os().nth(1);
@@ -71,7 +77,9 @@ fn break_last_read(mut records: Vec<Record>) -> History {
     use diskeyval_sim::history::{Action, Outcome};
     let answer = |record: &Record| match record {
         Record::Operation(operation) => match &operation.action {
-            Action::Get { outcome: Outcome::Ok(Some(read)) } => Some((operation.key.clone(), read.clone())),
+            Action::Get { outcome: Outcome::Ok(Some(read)) } => {
+                Some((operation.key.clone(), read.clone()))
+            }
             _ => None,
         },
         Record::Event(_) => None,

@@ -1,7 +1,7 @@
 //! Runs real engines in a simulated environment: time, network, disks and processes.
 //!
-//! There is one thread and one event queue. All randomness comes from one source, so the same plan always
-//! gives the same events.
+//! There is one thread and one event queue. All randomness comes from one source, so the same plan
+//! always gives the same events.
 
 mod aims;
 mod byzantine;
@@ -70,7 +70,8 @@ use unhashed::Unhashed;
 /// A cluster with its simulated environment, whatever its guests are.
 pub(crate) type World<'w> = State<dyn Guests + 'w>;
 
-/// All that a run consists of. If the guests can be copied and hashed, so can the state, between two steps.
+/// All that a run consists of. If the guests can be copied and hashed, so can the state, between
+/// two steps.
 #[derive(Clone, Hash)]
 pub(crate) struct State<G: ?Sized> {
     // The plan.
@@ -96,19 +97,21 @@ pub(crate) struct State<G: ?Sized> {
     byzantine_peers: Vec<ByzantinePeer>,
 
     // The faults.
-    /// Rises when the recovery phase begins. Ends of faults that were scheduled in an earlier phase are
-    /// ignored.
+    /// Rises when the recovery phase begins. Ends of faults that were scheduled in an earlier phase
+    /// are ignored.
     phase: u32,
     cue: Cue,
     /// When the last fault that has begun ends.
     disturbed_until: Unhashed<Time>,
     aims: Vec<Aim>,
-    /// The kinds of keys that the program writes, and whether with a time to live. Only kept while a plan aims at writers.
+    /// The kinds of keys that the program writes, and whether with a time to live. Only kept while
+    /// a plan aims at writers.
     kinds_of_keys: Option<Vec<(Vec<u8>, bool)>>,
     conditions: Conditions,
     /// The sets of voters that were requested, and until when each may still be put in force.
     asked_for: Vec<(Time, Vec<NodeId>)>,
-    /// A node has lost what it had promised, and cannot detect that. No rule can hold then, so only panics count.
+    /// A node has lost what it had promised, and cannot detect that. No rule can hold then, so only
+    /// panics count.
     has_forgotten: bool,
 
     // The requests.
@@ -188,7 +191,11 @@ impl<'w> World<'w> {
             let options = options::of_member(&self.setting, &self.variants, node, &hosts);
             self.add_node(node_id(self.setting.namesake(node)), options, host.clone());
         }
-        self.variants.outside_clients.clone().into_iter().for_each(|client| self.add_client(client, None));
+        self.variants
+            .outside_clients
+            .clone()
+            .into_iter()
+            .for_each(|client| self.add_client(client, None));
         if fixed > 0 {
             self.begin_steps();
         }
@@ -293,8 +300,8 @@ impl<'w> World<'w> {
         }
     }
 
-    /// Adds to the trace, if one is wanted. Building `what` must be cheap; otherwise check first whether
-    /// there is a trace.
+    /// Adds to the trace, if one is wanted. Building `what` must be cheap; otherwise check first
+    /// whether there is a trace.
     pub(crate) fn note(&mut self, what: What) {
         if let Some(tell) = self.guests.trace() {
             tell(Note { at: self.now, what });
@@ -316,7 +323,8 @@ impl<'w> World<'w> {
 
     fn hash_event(&mut self, kind: u64, one: u64, other: u64) {
         let mut bytes = [0; 32];
-        for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip([self.now.0, kind, one, other]) {
+        for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip([self.now.0, kind, one, other])
+        {
             *chunk = word.to_le_bytes();
         }
         self.hash.update(&bytes);
@@ -324,7 +332,10 @@ impl<'w> World<'w> {
 }
 
 /// Calls every checker, and returns the first violation.
-fn ask_checkers(guests: &mut dyn Guests, mut call: impl FnMut(&mut dyn Checker) -> Checked) -> Checked {
+fn ask_checkers(
+    guests: &mut dyn Guests,
+    mut call: impl FnMut(&mut dyn Checker) -> Checked,
+) -> Checked {
     let mut first = Ok(());
     guests.for_each_checker(&mut |checker| {
         let checked = call(checker);

@@ -1,4 +1,5 @@
-//! The environment of the nodes. Its parts take calls and return events, and know no engine and no rule.
+//! The environment of the nodes. Its parts take calls and return events, and know no engine and no
+//! rule.
 
 pub(crate) mod clock;
 pub(crate) mod disk;

@@ -1,5 +1,8 @@
 #![cfg_attr(feature = "testing", doc = include_str!("../README.md"))]
-#![cfg_attr(not(feature = "testing"), doc = "Recorded histories of a key/value store, and their checker.")]
+#![cfg_attr(
+    not(feature = "testing"),
+    doc = "Recorded histories of a key/value store, and their checker."
+)]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

@@ -9,6 +9,6 @@ pub mod plan;
 pub(crate) mod pressure;
 pub(crate) mod steps;
 
-/// The numbers of the clients that are replicas of a service. They have the defaults of production: one name, no instance, and sessions
-/// of a minute.
+/// The numbers of the clients that are replicas of a service. They have the defaults of production:
+/// one name, no instance, and sessions of a minute.
 pub(crate) const REPLICA_CLIENTS: core::ops::Range<u64> = 2101..2117;

@@ -1,4 +1,5 @@
-//! Searches for violations: in many seeds, in smaller plans, in all runs of a scope, and in all crashes of a disk.
+//! Searches for violations: in many seeds, in smaller plans, in all runs of a scope, and in all
+//! crashes of a disk.
 
 pub mod explore;
 pub mod hunt;

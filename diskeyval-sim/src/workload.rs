@@ -1,4 +1,5 @@
-//! What runs on top of the store: the standard clients, the programs with locks, and the programs of users.
+//! What runs on top of the store: the standard clients, the programs with locks, and the programs
+//! of users.
 
 pub(crate) mod callers;
 pub(crate) mod caught;

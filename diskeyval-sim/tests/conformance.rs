@@ -1,5 +1,5 @@
-//! The example adapter of the manual passes the conformance suite for adapters, and that for the calls of
-//! programs.
+//! The example adapter of the manual passes the conformance suite for adapters, and that for the
+//! calls of programs.
 
 #[path = "product/on_tokio.rs"]
 mod on_tokio;

@@ -8,7 +8,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-# Nearly every seed finds this mutant. A crash state has no change events, so that hint always misses.
+# Nearly every seed finds this mutant. A crash state has no change events, so that hint always
+# misses.
 MUTANT = "delete-emits-nothing"
 STALE = f"{MUTANT} image:1\n"
 

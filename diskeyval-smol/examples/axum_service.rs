@@ -1,4 +1,5 @@
-//! The model service: a ticket shop on tokio and axum, of which any number of identical replicas can run.
+//! The model service: a ticket shop on tokio and axum, of which any number of identical replicas
+//! can run.
 //!
 //! ```sh
 //! DISKEYVAL_ALONE=true cargo run -p diskeyval-smol --example axum_service
@@ -8,8 +9,8 @@
 //! cargo test -p diskeyval-smol --example axum_service --config docs/simulated/config.toml   # the same code in the simulator
 //! ```
 //!
-//! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead, and `HTTP=0.0.0.0:3000`.
-//! Let the platform restart a replica whose `/live` does not answer.
+//! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead,
+//! and `HTTP=0.0.0.0:3000`. Let the platform restart a replica whose `/live` does not answer.
 
 // `docs/simulated/clippy.toml` names what would keep a seed of the simulator from repeating.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -42,34 +43,48 @@ async fn main() -> Result<(), AnyError> {
     let address = std::env::var("HTTP").unwrap_or_else(|_| "127.0.0.1:3000".into());
     let listener = TcpListener::bind(&address).await?;
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
-    run(node, async |routes, signal| axum::serve(listener, routes).with_graceful_shutdown(signal).await).await
+    run(node, async |routes, signal| {
+        axum::serve(listener, routes).with_graceful_shutdown(signal).await
+    })
+    .await
 }
 
 type Signal = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Runs one replica until SIGTERM, or until its node halts. All but the socket is in here, so the simulator runs it.
+/// Runs one replica until SIGTERM, or until its node halts. All but the socket is in here, so the
+/// simulator runs it.
 async fn run(
     node: Node,
     serve: impl AsyncFnOnce(Router, Signal) -> std::io::Result<()>,
 ) -> Result<(), AnyError> {
     let signals = node.end_on_signals()?;
-    let shop =
-        Shop { sessions: node.typed_json().with_expiry(SESSION), flags: Arc::default(), node: node.clone() };
+    let shop = Shop {
+        sessions: node.typed_json().with_expiry(SESSION),
+        flags: Arc::default(),
+        node: node.clone(),
+    };
     let routes = Router::new()
         .route("/login", post(log_in))
         .route("/seats/{seat}", post(buy))
         .route(
             "/revenue",
-            get(async |shop: State<Shop>| Answer::Ok(shop.node.counter("revenue").await?.to_string())),
+            get(async |shop: State<Shop>| {
+                Answer::Ok(shop.node.counter("revenue").await?.to_string())
+            }),
         )
-        // The node renews the locks of a hung executor, so only a restart frees them. This needs no majority: a restart brings none back.
+        // The node renews the locks of a hung executor, so only a restart frees them. This needs no
+        // majority: a restart brings none back.
         .route("/live", get(async || ()))
-        .route("/ready", get(async |shop: State<Shop>| shop.flags().and(Ok(shop.node.readiness().await?))))
+        .route(
+            "/ready",
+            get(async |shop: State<Shop>| shop.flags().and(Ok(shop.node.readiness().await?))),
+        )
         .route("/metrics", get(async |shop: State<Shop>| Answer::Ok(shop.node.prometheus().await?)))
         .with_state(shop.clone());
     let work = async {
         // A replica that starts in an outage waits for a majority.
-        let flags = node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
+        let flags =
+            node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
         shop.flags.get_or_init(|| flags);
         keep_books(&node).await
     };
@@ -102,7 +117,8 @@ impl Shop {
     }
 }
 
-/// Give a new field `#[serde(default)]`: old and new replicas then share their sessions during a rollout.
+/// Give a new field `#[serde(default)]`: old and new replicas then share their sessions during a
+/// rollout.
 #[derive(Serialize, Deserialize)]
 struct Session {
     user: String,
@@ -110,7 +126,8 @@ struct Session {
 }
 
 async fn log_in(shop: State<Shop>, user: String) -> Answer<String> {
-    let attempts = shop.node.add_expiring(format!("logins/{user}"), 1, Duration::from_secs(60)).await?;
+    let attempts =
+        shop.node.add_expiring(format!("logins/{user}"), 1, Duration::from_secs(60)).await?;
     if !matches!(attempts, Added::Value { value: ..=10, .. }) {
         return Err(Failure(StatusCode::TOO_MANY_REQUESTS, "try again in a minute"));
     }
@@ -126,7 +143,8 @@ async fn buy(shop: State<Shop>, Path(seat): Path<u32>, headers: HeaderMap) -> An
     if shop.flags()?.get("flags/closed")? == Some(true) {
         return Err(Failure(StatusCode::FORBIDDEN, "the shop is closed"));
     }
-    let id = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+    let id =
+        headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
     let key = format!("session/{}", id.ok_or(LOG_IN)?);
     let purchase = shop.node.transaction(|tx| {
         let session = shop.sessions.get_in(tx, &key)?.ok_or(LOG_IN)?;
@@ -157,7 +175,8 @@ async fn keep_books(node: &Node) -> Result<(), Error> {
 async fn book_sales(node: &Node, lock: &Lock) -> Result<(), Error> {
     // One page is enough: the next round finds the sales that are left.
     for (key, sale) in node.scan(KeyRange::prefix("unbooked/"), Read::Linearizable).await?.pairs {
-        // A former holder changes nothing. The revision makes it safe to repeat this after `Unknown`.
+        // A former holder changes nothing. The revision makes it safe to repeat this after
+        // `Unknown`.
         let once = Op::delete(key).only_if(Expect::Revision(sale.revision));
         if !node.batch([lock.check(), once, Op::add("revenue", PRICE)]).await?.applied {
             break;
@@ -174,7 +193,9 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         tracing::info!(%error, "a request has failed");
         match error {
-            Error::Refused(_) => Failure(StatusCode::SERVICE_UNAVAILABLE, "nothing was changed: try again"),
+            Error::Refused(_) => {
+                Failure(StatusCode::SERVICE_UNAVAILABLE, "nothing was changed: try again")
+            }
             // Not 503, which clients and proxies may repeat by themselves.
             Error::Unknown(_) => {
                 Failure(StatusCode::INTERNAL_SERVER_ERROR, "it is not known whether this was done")
@@ -235,7 +256,10 @@ mod tests {
         let audit = cluster.on_leader(|node: Node| async move {
             node.set("flags/closed", "true").await?;
             time::sleep(2 * TTL).await;
-            Ok::<_, Error>((node.count(KeyRange::prefix("seat/")).await?, node.counter("revenue").await?))
+            Ok::<_, Error>((
+                node.count(KeyRange::prefix("seat/")).await?,
+                node.counter("revenue").await?,
+            ))
         });
         let (sold, revenue) = audit.await.unwrap().unwrap();
         assert!((1..=sold).contains(&(owners.borrow().len() as u64)));
@@ -246,8 +270,11 @@ mod tests {
         let (user, seat) = (format!("user{}", node.random_id() % 1000), node.random_id() % 200);
         let post = async |path: &str, id: &str| {
             let request = Request::post(path).header(AUTHORIZATION, format!("Bearer {id}"));
-            let answer =
-                routes.clone().oneshot(request.body(Body::from(user.clone())).unwrap()).await.unwrap();
+            let answer = routes
+                .clone()
+                .oneshot(request.body(Body::from(user.clone())).unwrap())
+                .await
+                .unwrap();
             let body = answer.status().is_success().then(|| answer.into_body())?;
             String::from_utf8(to_bytes(body, 100).await.unwrap().into()).ok()
         };

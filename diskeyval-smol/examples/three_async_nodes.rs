@@ -25,7 +25,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
         let local = a.get_with("greeting", Read::Local).await?;
         assert_eq!(local.map(|versioned| versioned.revision), Some(commit.revision));
 
-        // If several clients expect the same revision, one succeeds. A mismatch is an answer, not an error.
+        // If several clients expect the same revision, one succeeds. A mismatch is an answer, not
+        // an error.
         match b.compare_and_set("greeting", Expect::Revision(commit.revision), "good day").await? {
             Swap::Swapped { revision } => println!("changed by revision {revision}"),
             Swap::Mismatch { actual, .. } => println!("another client was faster: {actual:?}"),
@@ -43,7 +44,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
         let leader = cluster.leader(Duration::from_secs(10)).await?;
         println!("the leader {} stops", leader.id());
         leader.end().await;
-        let other = cluster.nodes().iter().find(|node| node.id() != leader.id()).ok_or("three nodes")?;
+        let other =
+            cluster.nodes().iter().find(|node| node.id() != leader.id()).ok_or("three nodes")?;
         assert_eq!(other.get("greeting").await?.as_deref(), Some(&b"good day"[..]));
 
         cluster.end().await;

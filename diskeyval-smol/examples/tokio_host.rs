@@ -1,5 +1,6 @@
-//! Nodes in a program that runs on tokio: the drivers are spawned there, unchanged, and calls are awaited there. Sockets and
-//! timers are still those of smol's reactor, which has a thread of its own.
+//! Nodes in a program that runs on tokio: the drivers are spawned there, unchanged, and calls are
+//! awaited there. Sockets and timers are still those of smol's reactor, which has a thread of its
+//! own.
 //!
 //! `cargo run -p diskeyval-smol --features dev-certs --example tokio_host`
 #![expect(clippy::print_stdout, reason = "it shows what it does")]

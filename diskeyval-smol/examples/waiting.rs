@@ -1,6 +1,8 @@
-//! Three nodes in memory that hold many watches, mirrors or locks, for `diskeyval-sim/lab/scripts/waiting.py`.
+//! Three nodes in memory that hold many watches, mirrors or locks, for
+//! `diskeyval-sim/lab/scripts/waiting.py`.
 //!
-//! Reads lines `watches N`, `mirrors N`, `locks N` and `batches N`, and answers each with the commit index.
+//! Reads lines `watches N`, `mirrors N`, `locks N` and `batches N`, and answers each with the
+//! commit index.
 
 #![expect(clippy::print_stdout, reason = "a script reads the answers")]
 
@@ -21,7 +23,9 @@ fn main() -> Result<(), Box<dyn Error>> {
                 match kind {
                     "watches" => {
                         let mut watcher = node.watch_prefix(name).await?;
-                        watches.push(smol::spawn(async move { while watcher.next().await.is_some() {} }));
+                        watches.push(smol::spawn(async move {
+                            while watcher.next().await.is_some() {}
+                        }));
                     }
                     "mirrors" => mirrors.push(node.mirror(name).await?),
                     "locks" => locks.push(node.lock(name, Duration::from_secs(10)).await?),

@@ -7,8 +7,8 @@ use diskeyval_host::{ClusterError, DevCluster, leader_among};
 
 use crate::store::{Client, Node};
 
-/// A cluster of nodes named `node-1`, `node-2` and so on in this process. They are memory-only and use
-/// mutual TLS on loopback, with a certificate authority that exists only for this value.
+/// A cluster of nodes named `node-1`, `node-2` and so on in this process. They are memory-only and
+/// use mutual TLS on loopback, with a certificate authority that exists only for this value.
 #[derive(Debug)]
 pub struct Cluster {
     nodes: Vec<Node>,
@@ -34,7 +34,10 @@ impl Cluster {
     ///
     /// # Cancellation
     /// As [`dev`](Cluster::dev).
-    pub async fn dev_with(n: usize, adjust: impl Fn(Config) -> Config) -> Result<Cluster, ClusterError> {
+    pub async fn dev_with(
+        n: usize,
+        adjust: impl Fn(Config) -> Config,
+    ) -> Result<Cluster, ClusterError> {
         let DevCluster { nodes, client } = DevCluster::prepare(n, adjust)?;
         let mut cluster = Cluster { nodes: Vec::with_capacity(n), client };
         for (listener, config) in nodes {

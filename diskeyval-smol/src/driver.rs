@@ -21,14 +21,15 @@ use crate::waker::DriverWaker;
 
 /// Runs a node: a future for any executor, which completes when the node has ended.
 ///
-/// It uses smol's reactor, and polls the tasks of its connections itself. The disk has a thread of its own.
-/// While the future is not polled, the node stands still.
+/// It uses smol's reactor, and polls the tasks of its connections itself. The disk has a thread of
+/// its own. While the future is not polled, the node stands still.
 ///
 /// # Cancellation
 /// Dropping it ends the node at once, without notice to its peers. Outstanding requests end as
-/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and all
-/// sockets are closed. A disk operation under way is finished first, and keeps the directory locked until
-/// then: [`Node::end`](crate::Node::end) waits for it. Called before, it stops the node in order.
+/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and
+/// all sockets are closed. A disk operation under way is finished first, and keeps the directory
+/// locked until then: [`Node::end`](crate::Node::end) waits for it. Called before, it stops the
+/// node in order.
 #[must_use = "the node runs only while this is polled"]
 pub struct Driver(Repolled);
 
@@ -52,7 +53,8 @@ impl fmt::Debug for Driver {
     }
 }
 
-/// The parts of a driver. They are dropped in this order: the address must be free when the end is published.
+/// The parts of a driver. They are dropped in this order: the address must be free when the end is
+/// published.
 pub(crate) struct Parts {
     pub(crate) net: Net,
     pub(crate) waker: Arc<DriverWaker>,
@@ -73,7 +75,8 @@ impl Parts {
         while self.driver.turn(&mut self.net).is_none() {
             let span = self.driver.max_wait();
             let mut woken = pin!(self.waker.woken().or(self.timer.within(span)));
-            // Connections are tasks of the same executor: yield to them even if there is more to do.
+            // Connections are tasks of the same executor: yield to them even if there is more to
+            // do.
             if span.is_zero() || poll_once(&mut woken).await.is_some() {
                 yield_now().await;
             } else {

@@ -1,8 +1,9 @@
-//! The thread that runs the nodes and clients of a process, unless the program spawns their drivers itself.
+//! The thread that runs the nodes and clients of a process, unless the program spawns their drivers
+//! itself.
 //!
-//! A thread in `smol::block_on` waits for sockets itself, which saves a hop between threads for each message.
-//! But as long as there is such a thread, that of smol's reactor wakes up to eleven times after each event.
-//! So this thread waits in that way only under load.
+//! A thread in `smol::block_on` waits for sockets itself, which saves a hop between threads for
+//! each message. But as long as there is such a thread, that of smol's reactor wakes up to eleven
+//! times after each event. So this thread waits in that way only under load.
 
 use std::future::{pending, poll_fn};
 use std::sync::{LazyLock, OnceLock};
@@ -24,20 +25,21 @@ static EXECUTOR: Executor<'static> = Executor::new();
 /// The process that has started the first node or client.
 static FIRST: OnceLock<ForkGuard> = OnceLock::new();
 
-/// Returns `true` in a forked child of a process that has used this adapter. It lacks the threads of smol,
-/// which cannot be started again, and shares the reactor's descriptors with its parent.
+/// Returns `true` in a forked child of a process that has used this adapter. It lacks the threads
+/// of smol, which cannot be started again, and shares the reactor's descriptors with its parent.
 pub(crate) fn is_forked() -> bool {
     FIRST.get_or_init(ForkGuard::default).has_forked()
 }
 
 /// Checks that this process can run a node or client.
 pub(crate) fn check_process() -> Result<(), StartError> {
-    let why = "this process was forked after its parent had used diskeyval-smol, whose threads it lacks: \
-               fork before the first start, or use diskeyval-mio";
+    let why = "this process was forked after its parent had used diskeyval-smol, whose threads it \
+               lacks: fork before the first start, or use diskeyval-mio";
     if is_forked() { Err(StartError::io("drive the node", io::Error::other(why))) } else { Ok(()) }
 }
 
-/// Completes at a time, without the reactor. If the process can start no thread, it completes at once.
+/// Completes at a time, without the reactor. If the process can start no thread, it completes at
+/// once.
 pub(crate) async fn sleep_in_child(until: Instant) {
     let (sleeping, awake) = smol::channel::bounded::<()>(1);
     _ = thread::Builder::new().spawn(move || {
@@ -64,8 +66,8 @@ fn check_threads() -> Result<(), StartError> {
     if threads.is_none_or(|threads| threads > 0) {
         return Ok(());
     }
-    let why = "the variable SMOL_THREADS gives smol's executor no thread: unset it, set it to 1 or more, or \
-               have another executor poll the driver (`Node::with_driver`)";
+    let why = "the variable SMOL_THREADS gives smol's executor no thread: unset it, set it to 1 \
+               or more, or have another executor poll the driver (`Node::with_driver`)";
     Err(StartError::io("drive the node", io::Error::other(why)))
 }
 
@@ -78,7 +80,11 @@ fn run() {
             true => tasks.as_mut().poll(context),
             false => Poll::Ready(()),
         });
-        if was_busy { smol::block_on(until_change) } else { futures_lite::future::block_on(until_change) }
+        if was_busy {
+            smol::block_on(until_change)
+        } else {
+            futures_lite::future::block_on(until_change)
+        }
     }
 }
 

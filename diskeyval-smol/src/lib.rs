@@ -14,9 +14,9 @@
 //! }
 //! ```
 //!
-//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a
-//! laptop. [A program with a lock and a clean stop](#diskeyval-smol) follows this overview, of which most
-//! programs need only the first four rows.
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this
+//! program on a laptop. [A program with a lock and a clean stop](#diskeyval-smol) follows this
+//! overview, of which most programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|
@@ -35,7 +35,10 @@
 //! | Monitor | [`Status`], [`Metrics`], [`openmetrics`], [`explain`], [`FlightRecording`] |
 //! | Back up and recover | [`save_backup`], [`read_backup`], [`restore`], [`Backup`], [`Recoverable`], [`storage`] |
 //! | Run a node on your own executor | [`Driver`] |
-#![cfg_attr(feature = "dev-certs", doc = " | Test (feature `dev-certs`) | [`Cluster`], [`certs`] |")]
+#![cfg_attr(
+    feature = "dev-certs",
+    doc = " | Test (feature `dev-certs`) | [`Cluster`], [`certs`] |"
+)]
 //!
 //! | Error | Says why |
 //! |---|---|
@@ -67,20 +70,21 @@ pub use bytes::Bytes;
 pub use cluster::Cluster;
 pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
-    Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
-    Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
-    DialError, Discovery, DiscoveryStatus, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName,
-    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberRole, MemberStatus,
-    MemoryUsage, Metrics, NodeId, Obstacle, Op, OpResult, Outcome, Page, Peer, Persistence, Position,
-    RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term,
-    Tls, TlsFiles, Update, Versioned, View, explain, storage,
+    Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause,
+    CertificateStatus, Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command,
+    Config, ConfigError, Damage, DialError, Discovery, DiscoveryStatus, Doubt, Error, Event,
+    Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, IntoBytes, KeyRange, LeaseId,
+    Limits, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
+    Op, OpResult, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis,
+    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
+    Versioned, View, explain, storage,
 };
 pub use diskeyval_host::store::{Events, Pending, Store, Typed};
 pub use diskeyval_host::{
-    Added, BackupError, Campaign, Commit, Deleted, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView,
-    Notice, RecoverError, Recovered, RenewalError, SignalGuard, StartError, StoreConfig, Swap,
-    TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent, Watcher, openmetrics,
-    raise_file_limit, read_backup, restore, restore_named, save_backup,
+    Added, BackupError, Campaign, Commit, Deleted, Holder, HolderWatcher, Lease, Lock, Mirror,
+    MirrorView, Notice, RecoverError, Recovered, RenewalError, SignalGuard, StartError,
+    StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent,
+    Watcher, openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};
@@ -88,8 +92,8 @@ pub use driver::Driver;
 pub use recover::Recoverable;
 pub use store::{AnyStore, Client, Node, kind};
 
-/// Takes a lock, even if a thread has panicked while it held it: each critical section leaves its data
-/// consistent at every step. No lock is held while a task waits.
+/// Takes a lock, even if a thread has panicked while it held it: each critical section leaves its
+/// data consistent at every step. No lock is held while a task waits.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,7 +1,8 @@
 //! Polls a future again at once after it has woken itself.
 //!
-//! The driver and its connections are tasks that wake each other. If the program's executor learned of each of these
-//! wake-ups, it would look for events of sockets every time, which takes several system calls.
+//! The driver and its connections are tasks that wake each other. If the program's executor learned
+//! of each of these wake-ups, it would look for events of sockets every time, which takes several
+//! system calls.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -36,7 +37,10 @@ struct Relay {
 
 impl Repolled {
     pub(crate) fn new(inner: impl Future<Output = ()> + Send + 'static) -> Repolled {
-        let relay = Arc::new(Relay { state: AtomicU8::new(IDLE), outer: Mutex::new(Waker::noop().clone()) });
+        let relay = Arc::new(Relay {
+            state: AtomicU8::new(IDLE),
+            outer: Mutex::new(Waker::noop().clone()),
+        });
         Repolled { inner: Box::pin(inner), waker: relay.clone().into(), relay }
     }
 }
@@ -93,8 +97,8 @@ mod tests {
         }
     }
 
-    /// Polls a future that wakes itself so many times. Returns how often the executor was woken, and whether the
-    /// future is complete.
+    /// Polls a future that wakes itself so many times. Returns how often the executor was woken,
+    /// and whether the future is complete.
     fn polled(own_wakes: usize) -> (usize, bool) {
         let counter = Arc::new(Counter::default());
         let mut left = own_wakes;

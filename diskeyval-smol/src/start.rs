@@ -25,7 +25,10 @@ use crate::waker::DriverWaker;
 impl Adapter for Smol {
     type Driver = Driver;
 
-    async fn node(listener: Option<TcpListener>, config: Config) -> Result<(Node, Driver), StartError> {
+    async fn node(
+        listener: Option<TcpListener>,
+        config: Config,
+    ) -> Result<(Node, Driver), StartError> {
         start_with(listener, config, Files::new).await
     }
 
@@ -76,7 +79,8 @@ fn with_sockets<K>(
     listener: Option<TcpListener>,
     waker: Arc<DriverWaker>,
 ) -> Result<(Store<K>, Driver), StartError> {
-    let net = Net::new(listener, waker.clone()).map_err(|source| StartError::io("watch sockets", source))?;
+    let net = Net::new(listener, waker.clone())
+        .map_err(|source| StartError::io("watch sockets", source))?;
     let (store, driver) = started.into_store();
     let parts = Parts { net, waker, timer: DriverTimer::default(), driver };
     Ok((store, Driver::of(parts.run())))
@@ -84,8 +88,8 @@ fn with_sockets<K>(
 
 /// Binds the configured address, and waits up to a second while the address is in use.
 ///
-/// A closed listener can keep its port until smol's reactor has seen the cancellation of its poll. Without
-/// the wait, a node could fail to start directly after another has ended.
+/// A closed listener can keep its port until smol's reactor has seen the cancellation of its poll.
+/// Without the wait, a node could fail to start directly after another has ended.
 #[cfg(windows)]
 async fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
     let attempt = || {
@@ -94,7 +98,8 @@ async fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
     };
     for _ in 0..50 {
         match attempt().await {
-            Err(StartError::Bind { source, .. }) if source.kind() == std::io::ErrorKind::AddrInUse => {}
+            Err(StartError::Bind { source, .. })
+                if source.kind() == std::io::ErrorKind::AddrInUse => {}
             result => return result,
         }
         smol::Timer::after(std::time::Duration::from_millis(20)).await;

@@ -20,20 +20,22 @@ pub mod kind {
     pub type Any = kind::Any<Smol>;
 }
 
-/// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the cluster share.
+/// A running node: the handle to a linearizable map from bytes to bytes that all nodes of the
+/// cluster share.
 ///
 /// This is the node for axum, tokio and any other async program. In a program with threads use
 /// `diskeyval-mio`, which has the same names and whose calls block.
 ///
-/// A handle is cheap to clone, and its futures run on any executor. [`Store`] describes time limits,
-/// cancellation and the end, and lists all methods.
+/// A handle is cheap to clone, and its futures run on any executor. [`Store`] describes time
+/// limits, cancellation and the end, and lists all methods.
 pub type Node = Store<kind::Node>;
 
-/// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
+/// A program that uses a cluster without being a member. Its methods do what those of a [`Node`]
+/// do.
 ///
-/// A client is connected to one node at a time, and goes on with another one if that is gone or cannot serve.
-/// Its writes are applied exactly once, whatever nodes they were sent to, its reads never go back, its
-/// watches continue, and its leases stay alive.
+/// A client is connected to one node at a time, and goes on with another one if that is gone or
+/// cannot serve. Its writes are applied exactly once, whatever nodes they were sent to, its reads
+/// never go back, its watches continue, and its leases stay alive.
 ///
 /// The cluster has to allow it: [`Config::allow`](crate::Config::allow), or
 /// `diskeyval node --allow-client NAME`. Its certificate names it, with the URI
@@ -53,17 +55,17 @@ pub type Node = Store<kind::Node>;
 /// # }
 /// ```
 ///
-/// A handle is cheap to clone. Calls end after the [timeout](crate::ClientConfig::timeout) at most, and fail
-/// as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If the nodes do not
-/// allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The client ends when its last
-/// handle, lease, lock, watcher and mirror are dropped.
+/// A handle is cheap to clone. Calls end after the [timeout](crate::ClientConfig::timeout) at most,
+/// and fail as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If
+/// the nodes do not allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The
+/// client ends when its last handle, lease, lock, watcher and mirror are dropped.
 ///
-/// The client runs on a thread that all nodes and clients of the process share. Dropping a future has the
-/// effect that *Cancellation* describes at the method of [`Node`].
+/// The client runs on a thread that all nodes and clients of the process share. Dropping a future
+/// has the effect that *Cancellation* describes at the method of [`Node`].
 pub type Client = Store<kind::Client>;
 
-/// A [`Node`] or a [`Client`], with the methods that both have. Use it in a program that is a member in some
-/// deployments and a client in others.
+/// A [`Node`] or a [`Client`], with the methods that both have. Use it in a program that is a
+/// member in some deployments and a client in others.
 ///
 /// ```no_run
 /// use diskeyval_smol::{AnyStore, StoreConfig};

@@ -29,12 +29,13 @@ fn sleep_until(at: Instant) -> Sleep {
     Box::pin(async move { _ = smol::Timer::at(at).await })
 }
 
-/// The timer of the driver. Each turn has another deadline, and setting a timer can cost a system call. So a timer that fires early
-/// enough is kept.
+/// The timer of the driver. Each turn has another deadline, and setting a timer can cost a system
+/// call. So a timer that fires early enough is kept.
 pub(crate) struct DriverTimer(Option<(Instant, Sleep)>);
 
 impl Default for DriverTimer {
-    /// The descriptor that all timers share is opened with the first node, even if that node never waits.
+    /// The descriptor that all timers share is opened with the first node, even if that node never
+    /// waits.
     fn default() -> DriverTimer {
         drop(sleep_until(Instant::now()));
         DriverTimer(None)

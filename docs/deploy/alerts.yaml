@@ -1,8 +1,10 @@
-# For `rule_files` of Prometheus. Adapt the thresholds. `critical` means that requests fail or data is at risk.
+# For `rule_files` of Prometheus. Adapt the thresholds. `critical` means that requests fail or data
+# is at risk.
 groups:
   - name: diskeyval
     rules:
-      # A target counts as a node if it has answered like one within a week, or if its job is called `diskeyval`.
+      # A target counts as a node if it has answered like one within a week, or if its job is called
+      # `diskeyval`.
       - alert: DiskeyvalDown
         expr: |
           up == 0 and on (job, instance) last_over_time(diskeyval_admitted[1w])
@@ -23,7 +25,8 @@ groups:
         expr: changes(diskeyval_start_time_seconds[30m]) > 4
         labels: {severity: warning}
         annotations: {summary: "The node keeps restarting. Read its log, and check its memory limit."}
-      # These three rules cover every problem that `ctl health` lists. The label `kind` says which one it is.
+      # These three rules cover every problem that `ctl health` lists. The label `kind` says which
+      # one it is.
       - alert: DiskeyvalUrgentProblem
         expr: diskeyval_problems{kind=~"two_clusters|quota_full|full_disk"} > 0
         for: 10s
@@ -40,8 +43,9 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "A problem has lasted a minute ({{ $labels.kind }}). `ctl health` says what to do."}
-      # Fires for an hour if an id is new and the job has had another one within a week. It ignores `instance`, since all pods may
-      # have been replaced. Give each cluster its own job or namespace.
+      # Fires for an hour if an id is new and the job has had another one within a week. It ignores
+      # `instance`, since all pods may have been replaced. Give each cluster its own job or
+      # namespace.
       - alert: DiskeyvalNewCluster
         expr: |
           group by (job, namespace, cluster_id) (diskeyval_cluster_info)

@@ -16,7 +16,8 @@ spec:
     seLinuxOptions: {level: "s0:c805,c807"}
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile: {type: RuntimeDefault}
-  # The first pod that mounts the claim decides its zone, and the CronJob needs it beside diskeyval-0.
+  # The first pod that mounts the claim decides its zone, and the CronJob needs it beside
+  # diskeyval-0.
   affinity:
     podAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:

@@ -1,4 +1,5 @@
-# After the first `apply`, start the cluster once, by hand: kubectl exec diskeyval-0 -- diskeyval ctl --data /data init
+# After the first `apply`, start the cluster once, by hand: kubectl exec diskeyval-0 -- diskeyval
+# ctl --data /data init
 #
 # The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1
@@ -80,12 +81,14 @@ spec:
         - name: diskeyval
           image: diskeyval:1
           env:
-            # The same as terminationGracePeriodSeconds. Releases before this option ignore the variable, but refuse the flag.
+            # The same as terminationGracePeriodSeconds. Releases before this option ignore the
+            # variable, but refuse the flag.
             - {name: DISKEYVAL_STOP_GRACE_MS, value: "60000"}
             - name: DISKEYVAL_MACHINE
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-            # If the pod does not have this label, the variable is empty, and the replica has no zone.
+            # If the pod does not have this label, the variable is empty, and the replica has no
+            # zone.
             - name: DISKEYVAL_ZONE
               valueFrom:
                 fieldRef:

@@ -14,7 +14,8 @@ spec:
         name: cpu
         target: {type: AverageValue, averageValue: 500m}
   behavior:
-    # Each step takes a pod from the fullest machine. A larger step can leave all pods on one machine.
+    # Each step takes a pod from the fullest machine. A larger step can leave all pods on one
+    # machine.
     scaleDown:
       policies:
         - {type: Pods, value: 1, periodSeconds: 60}

@@ -1,5 +1,6 @@
-# The model service, which embeds diskeyval, on temporary disks. Its data lives as long as a majority of its voters.
-# After the first `apply`, start the cluster once, by hand: kubectl exec deployment/shop -- diskeyval ctl --data /data init
+# The model service, which embeds diskeyval, on temporary disks. Its data lives as long as a
+# majority of its voters. After the first `apply`, start the cluster once, by hand: kubectl exec
+# deployment/shop -- diskeyval ctl --data /data init
 #
 # The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1
@@ -39,7 +40,8 @@ kind: Deployment
 metadata:
   name: shop
 spec:
-  # Lower this by one pod at a time: in a larger step, Kubernetes empties whole machines. `apply` also scales to this number.
+  # Lower this by one pod at a time: in a larger step, Kubernetes empties whole machines. `apply`
+  # also scales to this number.
   replicas: 3
   # An old pod ends only when its successor is ready.
   strategy:
@@ -52,14 +54,16 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # 5 s of preStop, 5 s for open requests, 40 s to wait for a successor, a copy of the state, and 5 s to stop.
+      # 5 s of preStop, 5 s for open requests, 40 s to wait for a successor, a copy of the state,
+      # and 5 s to stop.
       terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
-      # Preferences, so that the pods also start on one machine. With `matchLabelKeys`, the pods that a rollout ends do not count.
+      # Preferences, so that the pods also start on one machine. With `matchLabelKeys`, the pods
+      # that a rollout ends do not count.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -86,8 +90,8 @@ spec:
             - {name: DISKEYVAL_DATA, value: /data}
             - {name: DISKEYVAL_TEMPORARY, value: "true"}
             - {name: DISKEYVAL_CONTROL, value: /data/control.sock}
-            # The successor of an evicted pod has yet to start. Without one, a voter is removed after half of this time,
-            # or after 5 s if the majority needs it.
+            # The successor of an evicted pod has yet to start. Without one, a voter is removed
+            # after half of this time, or after 5 s if the majority needs it.
             - {name: DISKEYVAL_HANDOVER_MS, value: "40000"}
             # terminationGracePeriodSeconds, less preStop and the open requests.
             - {name: DISKEYVAL_STOP_GRACE_MS, value: "110000"}
@@ -98,7 +102,8 @@ spec:
             - name: DISKEYVAL_MACHINE
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-            # If the pod does not have this label, the variable is empty, and the replica has no zone.
+            # If the pod does not have this label, the variable is empty, and the replica has no
+            # zone.
             - name: DISKEYVAL_ZONE
               valueFrom:
                 fieldRef:
@@ -106,7 +111,8 @@ spec:
           ports:
             - {name: http, containerPort: 3000}
             - {name: nodes, containerPort: 8050}
-          # Restarts a hung executor, whose locks the node would renew for ever. It also passes without a majority.
+          # Restarts a hung executor, whose locks the node would renew for ever. It also passes
+          # without a majority.
           livenessProbe:
             httpGet: {path: /live, port: http}
             periodSeconds: 5

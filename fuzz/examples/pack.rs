@@ -1,4 +1,5 @@
-//! Replaces the archive of a target with the inputs in a folder: `cargo run -p diskeyval-fuzz --example pack -- engine FOLDER`
+//! Replaces the archive of a target with the inputs in a folder:
+//! `cargo run -p diskeyval-fuzz --example pack -- engine FOLDER`
 
 use std::io::Write;
 use std::path::Path;

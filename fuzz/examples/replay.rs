@@ -1,4 +1,5 @@
-//! Runs a target on files, without a fuzzer: `cargo run --release -p diskeyval-fuzz --example replay -- engine FILE-OR-FOLDER …`
+//! Runs a target on files, without a fuzzer: `cargo run --release -p diskeyval-fuzz --example
+//! replay -- engine FILE-OR-FOLDER …`
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};

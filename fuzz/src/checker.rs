@@ -1,5 +1,5 @@
-//! Compares the history checker with one that is too simple to be wrong: it tries every order of a small
-//! history.
+//! Compares the history checker with one that is too simple to be wrong: it tries every order of a
+//! small history.
 
 use arbitrary::{Result, Unstructured};
 use diskeyval_sim::history::{Action, History, Operation, Outcome, Record};
@@ -13,14 +13,20 @@ pub fn run(bytes: &[u8]) {
     let report: Report = check(&history);
     assert!(report.undecided.is_empty(), "so few operations are decided");
     let explained = ["a", "b"].iter().all(|key| {
-        let of_key: Vec<&Operation> = operations.iter().filter(|operation| operation.key == **key).collect();
+        let of_key: Vec<&Operation> =
+            operations.iter().filter(|operation| operation.key == **key).collect();
         has_an_order(&of_key, 0, None)
     });
     let told: String = operations.iter().map(|operation| format!("\n  {operation}")).collect();
-    assert_eq!(report.is_clean(), explained, "an order explains these: {explained}:{told}\n{report}");
+    assert_eq!(
+        report.is_clean(),
+        explained,
+        "an order explains these: {explained}:{told}\n{report}"
+    );
 }
 
-/// Returns whether some order explains the operations that are not placed yet, if the key now has this value.
+/// Returns whether some order explains the operations that are not placed yet, if the key now has
+/// this value.
 fn has_an_order(operations: &[&Operation], placed: u32, value: Option<&str>) -> bool {
     let open = || (0..operations.len()).filter(|at| placed & (1 << at) == 0);
     let answered = |at: usize| is_answered(&operations[at].action);
@@ -30,7 +36,8 @@ fn has_an_order(operations: &[&Operation], placed: u32, value: Option<&str>) -> 
     open().any(|at| {
         let next = operations[at];
         let is_late = |other: usize| {
-            answered(other) && operations[other].returned.is_some_and(|returned| returned < next.call)
+            answered(other)
+                && operations[other].returned.is_some_and(|returned| returned < next.call)
         };
         !open().any(is_late) && {
             let after = take(next, value);
@@ -58,9 +65,9 @@ fn take<'v>(operation: &'v Operation, value: Option<&'v str>) -> Option<Option<&
         | Action::Get { outcome: Outcome::Refused | Outcome::Unknown } => None,
         Action::Set { value: new, .. } => Some(Some(new)),
         Action::Get { outcome: Outcome::Ok(read) } => (read.as_deref() == value).then_some(value),
-        Action::Delete { outcome } => {
-            (*outcome == Outcome::Unknown || *outcome == Outcome::Ok(value.is_some())).then_some(None)
-        }
+        Action::Delete { outcome } => (*outcome == Outcome::Unknown
+            || *outcome == Outcome::Ok(value.is_some()))
+        .then_some(None),
         Action::CompareAndSet { expect, value: new, outcome } => {
             let fits = expect.as_deref() == value;
             let can_be = *outcome == Outcome::Unknown || *outcome == Outcome::Ok(fits);
@@ -93,7 +100,14 @@ fn operations(chance: &mut Unstructured<'_>) -> Result<Vec<Operation>> {
         };
         let returned = (fate != 0 || lasting < 5).then(|| call + u64::from(lasting));
         let key = if chance.ratio(1u8, 4u8)? { "b" } else { "a" }.to_owned();
-        operations.push(Operation { client: at as u64, key, action, call, returned, revision: None });
+        operations.push(Operation {
+            client: at as u64,
+            key,
+            action,
+            call,
+            returned,
+            revision: None,
+        });
     }
     Ok(operations)
 }

@@ -49,5 +49,8 @@ fn understand(line: &[u8]) {
 }
 
 fn is_one_line(shown: &str) {
-    assert!(!shown.contains(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')), "{shown:?}");
+    assert!(
+        !shown.contains(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')),
+        "{shown:?}"
+    );
 }

@@ -1,8 +1,9 @@
 //! The stored inputs of the targets.
 //!
-//! An input with a name is a file in `corpus/TARGET`. The inputs that the fuzzer generates for the targets in
-//! [`PACKED`] are too many for that: they are in the archive `packed/TARGET.bin`, and are unpacked beside the
-//! named ones. An archive is a sequence of inputs, each after its length as a little-endian `u32`.
+//! An input with a name is a file in `corpus/TARGET`. The inputs that the fuzzer generates for the
+//! targets in [`PACKED`] are too many for that: they are in the archive `packed/TARGET.bin`, and
+//! are unpacked beside the named ones. An archive is a sequence of inputs, each after its length as
+//! a little-endian `u32`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -12,8 +13,8 @@ use std::path::{Path, PathBuf};
 /// The targets that have an archive. `.gitignore` lists them, too.
 pub const PACKED: &[&str] = &["engine", "recovery", "simulator"];
 
-/// Unpacks the archive of a target, if it has one, and returns the folder with all its inputs. Other files in
-/// the folder stay. Several processes may do this at once.
+/// Unpacks the archive of a target, if it has one, and returns the folder with all its inputs.
+/// Other files in the folder stay. Several processes may do this at once.
 ///
 /// # Panics
 ///
@@ -28,11 +29,15 @@ pub fn unpack(target: &str) -> PathBuf {
     folder
 }
 
-/// Replaces the archive of a target with the files in `from`, and returns how many it holds. Leaves out the
-/// inputs that have a name in the target's folder, and removes the generated ones from there.
+/// Replaces the archive of a target with the files in `from`, and returns how many it holds. Leaves
+/// out the inputs that have a name in the target's folder, and removes the generated ones from
+/// there.
 pub fn pack(target: &str, from: &Path) -> io::Result<usize> {
     if !PACKED.contains(&target) {
-        return Err(io::Error::other(format!("only these targets have an archive: {}", PACKED.join(", "))));
+        return Err(io::Error::other(format!(
+            "only these targets have an archive: {}",
+            PACKED.join(", ")
+        )));
     }
     replace(&archive_of(target), &folder_of(target), from)
 }
@@ -58,11 +63,18 @@ fn extract(archive: &Path, folder: &Path) -> io::Result<()> {
     while !rest.is_empty() {
         let (length, after) = rest.split_first_chunk().ok_or_else(truncated)?;
         let input;
-        (input, rest) = after.split_at_checked(u32::from_le_bytes(*length) as usize).ok_or_else(truncated)?;
+        (input, rest) =
+            after.split_at_checked(u32::from_le_bytes(*length) as usize).ok_or_else(truncated)?;
         let file = folder.join(generated_name(input));
         if !fs::metadata(&file).is_ok_and(|found| found.len() == input.len() as u64) {
-            // Not truncated, since another process may have written the same bytes and be reading them.
-            OpenOptions::new().write(true).create(true).truncate(false).open(file)?.write_all(input)?;
+            // Not truncated, since another process may have written the same bytes and be reading
+            // them.
+            OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(false)
+                .open(file)?
+                .write_all(input)?;
         }
     }
     Ok(())
@@ -103,19 +115,24 @@ mod tests {
     use super::*;
 
     fn contents(folder: &Path) -> io::Result<Vec<Vec<u8>>> {
-        let mut all =
-            fs::read_dir(folder)?.map(|entry| fs::read(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+        let mut all = fs::read_dir(folder)?
+            .map(|entry| fs::read(entry?.path()))
+            .collect::<io::Result<Vec<_>>>()?;
         all.sort();
         Ok(all)
     }
 
     #[test]
     fn packing_replaces_generated_inputs_and_keeps_named_ones() -> io::Result<()> {
-        let (folder, from, packed) = (tempfile::tempdir()?, tempfile::tempdir()?, tempfile::tempdir()?);
+        let (folder, from, packed) =
+            (tempfile::tempdir()?, tempfile::tempdir()?, tempfile::tempdir()?);
         let (folder, from, archive) = (folder.path(), from.path(), packed.path().join("archive"));
         fs::write(folder.join("found-a-bug"), b"named")?;
         fs::write(folder.join(generated_name(b"old")), b"old")?;
-        assert!(replace(&archive, folder, from).is_err(), "an empty folder must not empty the archive");
+        assert!(
+            replace(&archive, folder, from).is_err(),
+            "an empty folder must not empty the archive"
+        );
 
         for input in [&b""[..], b"named", b"new"] {
             fs::write(from.join(generated_name(input)), input)?;

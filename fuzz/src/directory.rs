@@ -1,5 +1,6 @@
-//! Modifies the files of a node with knowledge of their format: checksums are correct where that is wanted.
-//! The format comes from `docs/internals/storage-format.md`, not from the code that is tested.
+//! Modifies the files of a node with knowledge of their format: checksums are correct where that is
+//! wanted. The format comes from `docs/internals/storage-format.md`, not from the code that is
+//! tested.
 
 use std::sync::LazyLock;
 
@@ -22,7 +23,10 @@ const LAST_GENERATIONS: std::ops::RangeInclusive<u128> = (1 << 30) - 1..=1 << 30
 
 const KEPT: [(FileName, &str); 3] = [
     (FileName::Superblock, include_str!("../../diskeyval-core/proto/tests/golden/superblock.hex")),
-    (FileName::Segment(1), include_str!("../../diskeyval-core/proto/tests/golden/wal-0000000000000001.hex")),
+    (
+        FileName::Segment(1),
+        include_str!("../../diskeyval-core/proto/tests/golden/wal-0000000000000001.hex"),
+    ),
     (
         FileName::Snapshot(4),
         include_str!("../../diskeyval-core/proto/tests/golden/snapshot-0000000000000004.hex"),
@@ -87,7 +91,8 @@ fn tamper(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
 fn rename(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
     let (_, bytes) = chance.choose(files)?.clone();
     let number = u64::from(chance.int_in_range(1..=6u8)?);
-    let name = if chance.arbitrary()? { FileName::Segment(number) } else { FileName::Snapshot(number) };
+    let name =
+        if chance.arbitrary()? { FileName::Segment(number) } else { FileName::Snapshot(number) };
     files.retain(|(file, _)| *file != name);
     files.push((name, bytes));
     Ok(())
@@ -96,8 +101,8 @@ fn rename(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
 /// Changes some bytes, mostly near the beginning, where the headers are.
 fn spoil(bytes: &mut Vec<u8>, chance: &mut Unstructured<'_>) -> Result<()> {
     let block = chance.int_in_range(0..=bytes.len() / BLOCK)?;
-    let at =
-        block * BLOCK + usize::from(chance.arbitrary::<u8>()?) * usize::from(chance.int_in_range(1..=16u8)?);
+    let at = block * BLOCK
+        + usize::from(chance.arbitrary::<u8>()?) * usize::from(chance.int_in_range(1..=16u8)?);
     let Some(byte) = bytes.get_mut(at) else {
         bytes.truncate(at);
         return Ok(());
@@ -172,9 +177,14 @@ fn seal_chunk(chunk: &mut [u8]) {
 /// Corrects the checksum of the state, which is at its end, in the last chunk that is not empty.
 fn seal_state(bytes: &mut [u8]) {
     let chunks = chunks(bytes);
-    let bodies: Vec<(usize, usize)> =
-        chunks.iter().skip(1).map(|(at, end)| (at + 40, *end)).filter(|(at, end)| at < end).collect();
-    let mut state: Vec<u8> = bodies.iter().flat_map(|(at, end)| bytes[*at..*end].to_vec()).collect();
+    let bodies: Vec<(usize, usize)> = chunks
+        .iter()
+        .skip(1)
+        .map(|(at, end)| (at + 40, *end))
+        .filter(|(at, end)| at < end)
+        .collect();
+    let mut state: Vec<u8> =
+        bodies.iter().flat_map(|(at, end)| bytes[*at..*end].to_vec()).collect();
     crate::state::seal(&mut state);
     let mut state = state.into_iter();
     for (at, end) in bodies {
@@ -183,7 +193,10 @@ fn seal_state(bytes: &mut [u8]) {
 }
 
 fn number(bytes: &[u8], at: usize) -> u64 {
-    bytes.get(at..).and_then(|rest| rest.first_chunk()).map_or(0, |bytes| u64::from_le_bytes(*bytes))
+    bytes
+        .get(at..)
+        .and_then(|rest| rest.first_chunk())
+        .map_or(0, |bytes| u64::from_le_bytes(*bytes))
 }
 
 /// Writes other content to one slot or both.
@@ -196,8 +209,8 @@ fn name_anew(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
             few => u128::from(few) - 2,
         })
     };
-    // A node that starts with one of the last valid generations soon exceeds them. No real store comes so
-    // far.
+    // A node that starts with one of the last valid generations soon exceeds them. No real store
+    // comes so far.
     let generation = small(chance)?;
     varint(
         &mut body,
@@ -258,7 +271,9 @@ fn text(out: &mut Vec<u8>, text: &[u8]) {
 fn write_flush(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
     let segments: Vec<usize> =
         (0..files.len()).filter(|at| matches!(files[*at].0, FileName::Segment(_))).collect();
-    let Some(&which) = segments.get(chance.choose_index(segments.len().max(1))?) else { return Ok(()) };
+    let Some(&which) = segments.get(chance.choose_index(segments.len().max(1))?) else {
+        return Ok(());
+    };
     let (FileName::Segment(segment), bytes) = &mut files[which] else { return Ok(()) };
     let block = chance.int_in_range(0..=3u8)?;
     let nth = if chance.ratio(1u8, 8u8)? { chance.int_in_range(0..=6u8)? } else { block + 1 };
@@ -272,9 +287,12 @@ fn write_flush(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
     let at = usize::from(block) * BLOCK;
     let mut flush = b"dkvflush".to_vec();
     flush.extend_from_slice(&[1, 0, 0, 0, 1, 0, 0, 0]);
-    for number in
-        [number, if nth == 1 && previous + 1 == number { 0 } else { previous }, at as u64, body.len() as u64]
-    {
+    for number in [
+        number,
+        if nth == 1 && previous + 1 == number { 0 } else { previous },
+        at as u64,
+        body.len() as u64,
+    ] {
         flush.extend_from_slice(&number.to_le_bytes());
     }
     flush.extend_from_slice(&INCARNATION.to_le_bytes());
@@ -302,7 +320,11 @@ fn records(chance: &mut Unstructured<'_>) -> Result<Vec<u8>> {
         let kind = chance.int_in_range(0..=7u8)?;
         let mut record = vec![kind];
         let near = |chance: &mut Unstructured<'_>| -> Result<u128> {
-            Ok(if chance.ratio(1u8, 8u8)? { u64::MAX.into() } else { chance.int_in_range(0..=9u128)? })
+            Ok(if chance.ratio(1u8, 8u8)? {
+                u64::MAX.into()
+            } else {
+                chance.int_in_range(0..=9u128)?
+            })
         };
         match kind {
             1 => {

@@ -1,5 +1,5 @@
-//! Runs one engine with Byzantine peers: all inputs that a driver can give it, in any order, with messages
-//! that are nearly valid. Checks that its effects follow the contract in `io.rs`.
+//! Runs one engine with Byzantine peers: all inputs that a driver can give it, in any order, with
+//! messages that are nearly valid. Checks that its effects follow the contract in `io.rs`.
 
 mod driver;
 mod said;
@@ -11,8 +11,8 @@ use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
-    CloseReason, Command, ConnId, DialError, DiskDone, DiskError, EntryId, Expect, Incarnation, Index, Input,
-    KeyRange, MemberChange, NodeId, Op, Origin, Read, Request, Term,
+    CloseReason, Command, ConnId, DialError, DiskDone, DiskError, EntryId, Expect, Incarnation,
+    Index, Input, KeyRange, MemberChange, NodeId, Op, Origin, Read, Request, Term,
 };
 use diskeyval_proto::inspect::forge::{self, Mask};
 
@@ -25,11 +25,12 @@ const NAMES: [&str; 5] = ["n1", "n2", "n3", "n4", "stranger"];
 /// The largest number of steps. Most sequences are shorter.
 const STEPS: usize = 300;
 
-/// Takes steps until the bytes end. Then the disk carries out everything, time passes, and every request must
-/// be answered.
+/// Takes steps until the bytes end. Then the disk carries out everything, time passes, and every
+/// request must be answered.
 pub fn run(bytes: &[u8]) {
     let mut chance = Unstructured::new(bytes);
-    let (Ok(peers), Ok(kind)) = (chance.int_in_range(0..=2usize), chance.int_in_range(0..=15u8)) else {
+    let (Ok(peers), Ok(kind)) = (chance.int_in_range(0..=2usize), chance.int_in_range(0..=15u8))
+    else {
         return;
     };
     // One in eight joins a cluster.
@@ -200,7 +201,9 @@ fn restart(driver: &mut Driver, chance: &mut Unstructured<'_>) -> Result<()> {
     let (which, at, with): (u8, u16, u8) = chance.arbitrary()?;
     driver.restart(|directory| {
         let count = directory.files.len().max(1);
-        let Some((file, bytes)) = directory.files.iter_mut().nth(usize::from(which) % count) else { return };
+        let Some((file, bytes)) = directory.files.iter_mut().nth(usize::from(which) % count) else {
+            return;
+        };
         match how {
             0 => {
                 let file = *file;
@@ -218,14 +221,16 @@ fn restart(driver: &mut Driver, chance: &mut Unstructured<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Sends a message that a correct peer would send now, so that the engine leads, or follows, and commits.
+/// Sends a message that a correct peer would send now, so that the engine leads, or follows, and
+/// commits.
 fn agree(driver: &mut Driver, chance: &mut Unstructured<'_>) -> Result<()> {
     let which = chance.arbitrary::<u8>()?;
     let Some(conn) = driver.conn(which.into()) else { return Ok(()) };
     let vitals = driver.engine().vitals();
     let (term, last) = (vitals.term, vitals.last);
     let next = Term(term.0.saturating_add(1));
-    // Sometimes a leader begins with the last entry of the engine, or with one that its log no longer has.
+    // Sometimes a leader begins with the last entry of the engine, or with one that its log no
+    // longer has.
     let first = match which {
         0xc0..0xe0 => last.index,
         0xe0.. => driver.engine().status().released_index,
@@ -303,14 +308,18 @@ fn ask(driver: &mut Driver, chance: &mut Unstructured<'_>) -> Result<()> {
             };
             Request::Write(Command::CompareAndSet { key, expect, value })
         }
-        6..=8 => Request::Get { key, read: *chance.choose(&[Read::Linearizable, Read::Lease, Read::Local])? },
+        6..=8 => Request::Get {
+            key,
+            read: *chance.choose(&[Read::Linearizable, Read::Lease, Read::Local])?,
+        },
         // These draw nothing, so that kept inputs keep their meaning.
         9 => match key.len() % 4 {
             0 => Request::View,
             1 => Request::Get { key, read: Read::AtLeast(value.len() as u64 / 30) },
             2 => Request::Batch(Op::append(key, value).into()),
             _ => Request::Batch(
-                [Op::check_count(KeyRange::all().before(key.clone()), 0..=2), Op::set(key, value)].into(),
+                [Op::check_count(KeyRange::all().before(key.clone()), 0..=2), Op::set(key, value)]
+                    .into(),
             ),
         },
         10 => Request::Status,
@@ -336,7 +345,9 @@ fn change(chance: &mut Unstructured<'_>) -> Result<MemberChange> {
     Ok(match chance.int_in_range(0..=4u8)? {
         0 => {
             let count = chance.int_in_range(0..=4u8)?;
-            MemberChange::Reconfigure { members: (0..count).map(|_| member(chance)).collect::<Result<_>>()? }
+            MemberChange::Reconfigure {
+                members: (0..count).map(|_| member(chance)).collect::<Result<_>>()?,
+            }
         }
         1 => MemberChange::AddLearner { member: member(chance)? },
         2 => MemberChange::Promote { node: name(chance)? },

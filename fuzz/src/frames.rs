@@ -1,5 +1,5 @@
-//! Splits a stream of bytes into frames. The result does not depend on how the stream arrives, and memory is
-//! limited by the bytes that have arrived.
+//! Splits a stream of bytes into frames. The result does not depend on how the stream arrives, and
+//! memory is limited by the bytes that have arrived.
 
 use arbitrary::Unstructured;
 use bytes::Bytes;
@@ -8,7 +8,9 @@ use diskeyval_proto::inspect::decode::Frames;
 /// The input has a limit, the places where the stream is cut, and the stream.
 pub fn run(bytes: &[u8]) {
     let mut rest = Unstructured::new(bytes);
-    let (Ok(limit), Ok(cuts)) = (rest.arbitrary::<u8>(), rest.arbitrary::<[u8; 8]>()) else { return };
+    let (Ok(limit), Ok(cuts)) = (rest.arbitrary::<u8>(), rest.arbitrary::<[u8; 8]>()) else {
+        return;
+    };
     let (limit, stream) = (usize::from(limit), Bytes::copy_from_slice(rest.take_rest()));
     let expected = by_hand(&stream, limit);
     let mut frames = Frames::up_to(limit);

@@ -48,14 +48,22 @@ fn meet(chance: &mut Unstructured<'_>) -> Result<()> {
     let conn = ConnId(1);
     let mut heard = Frames::up_to(1 << 20);
     let mut closed = false;
-    turn_of(&mut engine, now, Input::Opened { conn, who, origin }, &mut heard, &mut closed, may_lie);
+    turn_of(
+        &mut engine,
+        now,
+        Input::Opened { conn, who, origin },
+        &mut heard,
+        &mut closed,
+        may_lie,
+    );
     for _ in 0..4 {
         let frame = write::framed(&write::frame(&scene, chance)?);
         now = now + Duration::from_millis(u64::from(chance.arbitrary::<u8>()?));
         let received = Input::Received { conn, bytes: Bytes::from(frame) };
         turn_of(&mut engine, now, received, &mut heard, &mut closed, may_lie);
     }
-    // If the handshake is not complete by then, the connection is closed, and the node is not affected.
+    // If the handshake is not complete by then, the connection is closed, and the node is not
+    // affected.
     now = now + Duration::from_secs(60);
     let why = CloseReason::Broken("closed".into());
     turn_of(&mut engine, now, Input::Closed { conn, why }, &mut heard, &mut closed, may_lie);
@@ -67,7 +75,8 @@ fn engine(alone: bool) -> Engine {
     let mut config = Config::new("n1").expect("a good name").bootstrap();
     if !alone {
         for (at, peer) in ["n2", "n3"].into_iter().enumerate() {
-            config = config.peer(peer, peer, 1 + u16::try_from(at).unwrap_or(0)).expect("a good name");
+            config =
+                config.peer(peer, peer, 1 + u16::try_from(at).unwrap_or(0)).expect("a good name");
         }
     }
     Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(1))
@@ -79,7 +88,8 @@ fn turn(engine: &mut Engine, now: Instant, input: Option<Input>) -> Vec<Effect> 
     turn.end().collect()
 }
 
-/// Takes a turn. All messages of the node must be valid, and none may follow the end of a connection.
+/// Takes a turn. All messages of the node must be valid, and none may follow the end of a
+/// connection.
 fn turn_of(
     engine: &mut Engine,
     now: Instant,
@@ -94,14 +104,21 @@ fn turn_of(
                 assert!(!*closed, "it speaks on what it has closed");
                 heard.push(bytes);
                 while let Some(frame) = heard.next_frame().expect("its frames are not too large") {
-                    assert!(Format::Frame.decode(&frame).is_some(), "nobody understands {frame:x?}");
+                    assert!(
+                        Format::Frame.decode(&frame).is_some(),
+                        "nobody understands {frame:x?}"
+                    );
                 }
             }
             Effect::Close { .. } => *closed = true,
-            // Members trust each other, and a node without a leader accepts messages from one that claims to
-            // know newer members (SECURITY.md). Such a peer can send a wrong state hash or commit index.
+            // Members trust each other, and a node without a leader accepts messages from one that
+            // claims to know newer members (SECURITY.md). Such a peer can send a wrong state hash
+            // or commit index.
             Effect::Halt {
-                fault: Fault::NoAgreement { .. } | Fault::Diverged { .. } | Fault::CommittedOverwritten { .. },
+                fault:
+                    Fault::NoAgreement { .. }
+                    | Fault::Diverged { .. }
+                    | Fault::CommittedOverwritten { .. },
             } if may_lie => {}
             Effect::Halt { fault } => panic!("a hello has halted it: {fault}"),
             _ => {}

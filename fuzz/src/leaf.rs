@@ -1,4 +1,5 @@
-//! Compares the leaves of the ordered map with a `BTreeMap`: packed and loose pairs, long prefixes, and frozen copies.
+//! Compares the leaves of the ordered map with a `BTreeMap`: packed and loose pairs, long prefixes,
+//! and frozen copies.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +46,9 @@ impl Both {
 
     fn compare(&self, from: Bytes) {
         let pairs = self.tree.checked_pairs(&from);
-        assert!(pairs.eq(self.model.range(from..).map(|(key, value)| (key.clone(), value.clone()))));
+        assert!(
+            pairs.eq(self.model.range(from..).map(|(key, value)| (key.clone(), value.clone())))
+        );
     }
 }
 

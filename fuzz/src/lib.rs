@@ -1,5 +1,5 @@
-//! The fuzz targets. Each is a function, so that a plain test can run stored inputs without a fuzzer.
-//! `docs/internals/testing.md` says how to run them.
+//! The fuzz targets. Each is a function, so that a plain test can run stored inputs without a
+//! fuzzer. `docs/internals/testing.md` says how to run them.
 //!
 //! A target panics if a condition is violated. Inputs that it cannot use are ignored.
 

@@ -1,4 +1,5 @@
-//! Compares the replicated state with a model: a map, and the result of each numbered write of a session.
+//! Compares the replicated state with a model: a map, and the result of each numbered write of a
+//! session.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ use diskeyval_proto::inspect::state::{Decided, State};
 /// The largest difference between a write number and the low-water mark.
 const WINDOW: u64 = 1 << 20;
 
-/// Applies entries to both until the bytes end. Sometimes the state is replaced by its own snapshot.
+/// Applies entries to both until the bytes end. Sometimes the state is replaced by its own
+/// snapshot.
 pub fn run(bytes: &[u8]) {
     let mut both = Both {
         state: State::founded(NodeId::new("n1").expect("a good name")),
@@ -78,13 +80,17 @@ impl Both {
         let present = self.model.session.as_ref();
         let (id, floor) = present.map_or((0, 1), |session| (session.id, session.floor));
         let session = if chance.ratio(1u8, 16u8)? { chance.arbitrary()? } else { id };
-        // Numbers near the end of the window are rare, since each creates a table of a million results.
+        // Numbers near the end of the window are rare, since each creates a table of a million
+        // results.
         let ahead = match chance.int_in_range(0..=20u8)? {
             0 => 300,
             1 => WINDOW + 8,
             few => u64::from(few) - 2,
         };
-        let seq = floor.saturating_add(ahead).saturating_sub(u64::from(chance.int_in_range(0..=2u8)?)).max(1);
+        let seq = floor
+            .saturating_add(ahead)
+            .saturating_sub(u64::from(chance.int_in_range(0..=2u8)?))
+            .max(1);
         let floor = floor.saturating_add(u64::from(chance.int_in_range(0..=3u8)?)).min(seq);
         let command = command(chance)?;
         let decided = self.state.write(session, seq, floor, command.clone());
@@ -98,12 +104,13 @@ impl Both {
     fn compare(&self) {
         let view = self.state.view();
         assert_eq!(view.len(), self.model.keys.len());
-        let keys = view.iter().map(|(key, found)| (key.to_vec(), (found.value.to_vec(), found.revision)));
+        let keys =
+            view.iter().map(|(key, found)| (key.to_vec(), (found.value.to_vec(), found.revision)));
         assert!(keys.eq(self.model.keys.iter().map(|(key, found)| (key.clone(), found.clone()))));
     }
 
-    /// Replaces the state by its own snapshot, which is read in pieces of any size. Small pieces are slow, so
-    /// they are not the default when the bytes have ended.
+    /// Replaces the state by its own snapshot, which is read in pieces of any size. Small pieces
+    /// are slow, so they are not the default when the bytes have ended.
     fn copy(&mut self, chance: &mut Unstructured<'_>) -> Result<()> {
         let size = |drawn: u8| usize::from(u8::MAX - drawn);
         let (made, cut) = (size(chance.arbitrary()?), size(chance.arbitrary()?));
@@ -148,13 +155,18 @@ impl Model {
             }
             Command::Delete { key } => {
                 let found = self.keys.remove(&key[..]).is_some();
-                (Outcome::Deleted { revision, found }, found.then_some(Change { key, value: None, revision }))
+                (
+                    Outcome::Deleted { revision, found },
+                    found.then_some(Change { key, value: None, revision }),
+                )
             }
             Command::CompareAndSet { key, expect, value } => {
                 let present = self.keys.get(&key[..]);
                 let fits = match &expect {
                     Expect::Absent => present.is_none(),
-                    Expect::Value(wanted) => present.is_some_and(|(value, _)| value[..] == wanted[..]),
+                    Expect::Value(wanted) => {
+                        present.is_some_and(|(value, _)| value[..] == wanted[..])
+                    }
                     Expect::Revision(wanted) => present.is_some_and(|(_, at)| at == wanted),
                 };
                 if !fits {

@@ -6,8 +6,8 @@ use arbitrary::Unstructured;
 use bytes::Bytes;
 use diskeyval_core::storage::{NoRecovery, Recoverer, describe};
 use diskeyval_core::{
-    Config, Damage, DiskDone, DiskError, DiskOp, Effect, Engine, Event, Fault, FileName, Input, Instant,
-    Persistence, Seed, Settings, StorageFault,
+    Config, Damage, DiskDone, DiskError, DiskOp, Effect, Engine, Event, Fault, FileName, Input,
+    Instant, Persistence, Seed, Settings, StorageFault,
 };
 use diskeyval_proto::testkit::Directory;
 
@@ -21,13 +21,17 @@ pub fn run(bytes: &[u8]) {
     let mut directory = original.clone();
     let opened = open(&mut directory, 1);
     match (&told, &opened) {
-        (None, Opened::Damaged(damage)) => panic!("in words nothing is wrong, and the node says: {damage}"),
+        (None, Opened::Damaged(damage)) => {
+            panic!("in words nothing is wrong, and the node says: {damage}")
+        }
         (Some(StorageFault::Damaged(damage)), Opened::Serves) => {
             panic!("in words there is damage, and the node serves: {damage}")
         }
         // An examination accepts the files of any node.
         (None, Opened::Halted(Fault::Storage(fault))) if is_of_another(fault) => {}
-        (None, Opened::Halted(fault)) => panic!("in words nothing is wrong, and the node halts: {fault}"),
+        (None, Opened::Halted(fault)) => {
+            panic!("in words nothing is wrong, and the node halts: {fault}")
+        }
         (_, Opened::Waits) => panic!("it neither opens nor says why not; in words: {told:?}"),
         _ => {}
     }

@@ -34,7 +34,9 @@ pub fn scene() -> Scene {
 pub fn every_word() -> BTreeMap<&'static str, Vec<u8>> {
     let mut words = BTreeMap::new();
     for seed in 0..100_000 {
-        let Ok(body) = write::frame(&scene(), &mut Unstructured::new(&noise(seed, 400))) else { continue };
+        let Ok(body) = write::frame(&scene(), &mut Unstructured::new(&noise(seed, 400))) else {
+            continue;
+        };
         let mut ear = Ear::default();
         ear.push(write::framed(&body).into());
         if let Some(word) = ear.next_word() {

@@ -18,7 +18,11 @@ pub fn run(bytes: &[u8]) {
     }
     let parts = reader.and_then(StateReader::finish);
     let written = |decoded: &Decoded| decoded.encode();
-    assert_eq!(parts.as_ref().map(written), whole.as_ref().map(written), "cut into pieces of {cut}");
+    assert_eq!(
+        parts.as_ref().map(written),
+        whole.as_ref().map(written),
+        "cut into pieces of {cut}"
+    );
     if let Some(written) = whole.as_ref().map(written) {
         let again = Format::State.decode(&written).expect("what was written is read");
         assert_eq!(again.encode(), written);

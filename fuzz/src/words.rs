@@ -1,5 +1,5 @@
-//! Decodes every kind of message and entry. What is decoded must be printable, and must survive encoding and
-//! decoding.
+//! Decodes every kind of message and entry. What is decoded must be printable, and must survive
+//! encoding and decoding.
 
 use arbitrary::Unstructured;
 use bytes::Bytes;
@@ -52,7 +52,11 @@ pub(crate) fn again(format: Format, bytes: Bytes) -> bool {
     let Some(value) = format.decode(&bytes) else { return false };
     let written = value.encode();
     let same = format.decode(&written).expect("what was written is read");
-    assert_eq!(format!("{same:?}"), format!("{value:?}"), "{format:?} of {bytes:x?} as {written:x?}");
+    assert_eq!(
+        format!("{same:?}"),
+        format!("{value:?}"),
+        "{format:?} of {bytes:x?} as {written:x?}"
+    );
     assert_eq!(same.encode(), written);
     true
 }

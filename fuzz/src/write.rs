@@ -1,11 +1,12 @@
-//! Encodes messages of every kind with arbitrary fields, as described in `docs/internals/wire-format.md`, without
-//! the code that is tested.
+//! Encodes messages of every kind with arbitrary fields, as described in
+//! `docs/internals/wire-format.md`, without the code that is tested.
 
 use std::ops::RangeInclusive;
 
 use arbitrary::{Result, Unstructured};
 
-/// Values from the receiver. Fields are chosen near them, so that a message is not rejected at once.
+/// Values from the receiver. Fields are chosen near them, so that a message is not rejected at
+/// once.
 #[derive(Clone, Debug, Default)]
 pub struct Scene {
     /// The term of the receiver.
@@ -309,7 +310,8 @@ impl Writer<'_, '_, '_> {
         fields.into_iter().try_for_each(|field| field(self))
     }
 
-    /// A probe, or a message of version 5 or later. Most of these are only for replicas with discovery.
+    /// A probe, or a message of version 5 or later. Most of these are only for replicas with
+    /// discovery.
     fn of_replicas(&mut self) -> Result<()> {
         match self.chance.int_in_range(0..=6u8)? {
             0 | 1 => self.probe(),
@@ -424,7 +426,8 @@ impl Writer<'_, '_, '_> {
         }
     }
 
-    /// A service message of one of these kinds. The callers keep their ranges, since stored inputs would change their meaning.
+    /// A service message of one of these kinds. The callers keep their ranges, since stored inputs
+    /// would change their meaning.
     fn service(&mut self, kinds: RangeInclusive<u8>) -> Result<()> {
         let kind = self.chance.int_in_range(kinds)?;
         self.out.extend([7, kind]);
@@ -452,7 +455,9 @@ impl Writer<'_, '_, '_> {
                 self.option(Self::number)?;
                 self.number()
             }
-            16 => self.fields([Self::number, Self::attempt, Self::number, Self::number, Self::node]),
+            16 => {
+                self.fields([Self::number, Self::attempt, Self::number, Self::number, Self::node])
+            }
             19 => self.fields([Self::attempt, Self::attempt, Self::attempt, Self::bool]),
             20 => self.index(),
             21 => self.list(|writer| writer.node().and_then(|()| writer.option(Self::number))),
@@ -531,7 +536,8 @@ impl Writer<'_, '_, '_> {
             8 => self.number(),
             7 => {
                 self.fields([Self::index, Self::number, Self::number, Self::bool])?;
-                let (count, lies) = (self.chance.int_in_range(0..=4u8)?, self.chance.ratio(1u8, 20u8)?);
+                let (count, lies) =
+                    (self.chance.int_in_range(0..=4u8)?, self.chance.ratio(1u8, 20u8)?);
                 self.put(if lies { 1 << 31 } else { count.into() });
                 self.number()?;
                 (0..count).try_for_each(|_| self.operation())

@@ -1,8 +1,8 @@
-//! Limits how much memory is allocated to decode foreign bytes, whatever they contain: twice their size, plus
-//! a constant.
+//! Limits how much memory is allocated to decode foreign bytes, whatever they contain: twice their
+//! size, plus a constant.
 //!
-//! This counts all allocations during decoding, not only what is held at the same time. The test runs alone
-//! in its process, since other tests would be counted, too.
+//! This counts all allocations during decoding, not only what is held at the same time. The test
+//! runs alone in its process, since other tests would be counted, too.
 
 use std::alloc::System;
 
@@ -30,23 +30,53 @@ struct Decoder {
     more: usize,
 }
 
-/// For bytes from a peer, the limit is twice their size. A log and a snapshot are a node's own data, or were
-/// agreed on. Their items are stored separately, and the smallest ones take more memory than bytes. A wrong
-/// length of a list has no influence.
+/// For bytes from a peer, the limit is twice their size. A log and a snapshot are a node's own
+/// data, or were agreed on. Their items are stored separately, and the smallest ones take more
+/// memory than bytes. A wrong length of a list has no influence.
 const DECODERS: &[Decoder] = &[
     Decoder { name: "stream", read: stream, times: 2, more: 1 << 10 },
-    Decoder { name: "frame", read: |bytes| Format::Frame.decode(bytes).is_some(), times: 2, more: 640 << 10 },
-    Decoder { name: "entry", read: |bytes| Format::Entry.decode(bytes).is_some(), times: 2, more: 4 << 10 },
-    Decoder { name: "batch", read: |bytes| Format::Batch.decode(bytes).is_some(), times: 2, more: 640 << 10 },
-    Decoder { name: "slot", read: |bytes| Format::Slot.decode(bytes).is_some(), times: 2, more: 4 << 10 },
-    Decoder { name: "certificate", read: |bytes| of_certificate(bytes).is_ok(), times: 2, more: 4 << 10 },
+    Decoder {
+        name: "frame",
+        read: |bytes| Format::Frame.decode(bytes).is_some(),
+        times: 2,
+        more: 640 << 10,
+    },
+    Decoder {
+        name: "entry",
+        read: |bytes| Format::Entry.decode(bytes).is_some(),
+        times: 2,
+        more: 4 << 10,
+    },
+    Decoder {
+        name: "batch",
+        read: |bytes| Format::Batch.decode(bytes).is_some(),
+        times: 2,
+        more: 640 << 10,
+    },
+    Decoder {
+        name: "slot",
+        read: |bytes| Format::Slot.decode(bytes).is_some(),
+        times: 2,
+        more: 4 << 10,
+    },
+    Decoder {
+        name: "certificate",
+        read: |bytes| of_certificate(bytes).is_ok(),
+        times: 2,
+        more: 4 << 10,
+    },
     Decoder {
         name: "records",
         read: |bytes| Format::Records.decode(bytes).is_some(),
         times: 27,
         more: 4 << 10,
     },
-    Decoder { name: "state", read: |bytes| Format::State.decode(bytes).is_some(), times: 40, more: 4 << 10 },
+    Decoder {
+        name: "state",
+        read: |bytes| Format::State.decode(bytes).is_some(),
+        times: 40,
+        more: 4 << 10,
+    },
 ];
 
 /// Decodes the first frame byte by byte.
@@ -86,11 +116,13 @@ fn inputs() -> Vec<Bytes> {
     inputs.extend(lists());
     inputs.extend(states());
     inputs.push(write::framed(&noise(1, 100_000)));
-    // Changes every byte of each input. Among these are all lengths, which become as large as possible.
+    // Changes every byte of each input. Among these are all lengths, which become as large as
+    // possible.
     let small: Vec<Vec<u8>> = inputs.iter().filter(|bytes| bytes.len() < 600).cloned().collect();
     for bytes in &small {
         for at in 0..bytes.len().min(120) {
-            for lie in [&[0xff_u8][..], &[0xff, 0xff, 0xff, 0x7f], &[0x80, 0x80, 0x80, 0x80, 0x04]] {
+            for lie in [&[0xff_u8][..], &[0xff, 0xff, 0xff, 0x7f], &[0x80, 0x80, 0x80, 0x80, 0x04]]
+            {
                 let mut lying = bytes.clone();
                 lying.splice(at..=at, lie.iter().copied());
                 inputs.push(lying);
@@ -112,7 +144,8 @@ fn lists() -> Vec<Vec<u8>> {
     let append = [5, 0, 1, 9, 0, 0, 0, 0, 0].to_vec();
     let entries = |entry: &[u8]| write::framed(entry).repeat(many as usize);
     // The largest number of members, with the shortest names.
-    let seats = |first: u8| (first..first + 7).flat_map(|name| [1, name, 0, 0]).collect::<Vec<u8>>();
+    let seats =
+        |first: u8| (first..first + 7).flat_map(|name| [1, name, 0, 0]).collect::<Vec<u8>>();
     let members = [&[1, 2, 7][..], &seats(b'a'), &[7], &seats(b'a'), &[7], &seats(b'h')].concat();
     vec![
         // Members to connect to, and members of a requested change, without and with a name.
@@ -132,14 +165,19 @@ fn lists() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Returns snapshots with as many of the smallest items as possible: keys, results, and missing results.
+/// Returns snapshots with as many of the smallest items as possible: keys, results, and missing
+/// results.
 fn states() -> Vec<Vec<u8>> {
     let many = 5_000_u32;
     let state = |numbers: &[u64], has_keys: bool| {
         let mut state = State::founded(NodeId::new("n").expect("a good name"));
         let session = state.open_session(Incarnation(1), 1).expect("a member");
         for seq in numbers {
-            let key = if has_keys { Bytes::copy_from_slice(&seq.to_be_bytes()[5..]) } else { Bytes::new() };
+            let key = if has_keys {
+                Bytes::copy_from_slice(&seq.to_be_bytes()[5..])
+            } else {
+                Bytes::new()
+            };
             let floor = if has_keys { *seq } else { 1 };
             state.write(session, *seq, floor, Command::Set { key, value: Bytes::new() });
         }
@@ -167,8 +205,9 @@ fn decoders_allocate_at_most_a_multiple_of_their_input() {
         }
         assert!(understood > 0, "no input is one for {name}");
         if worst > *more {
-            broken
-                .push(format!("{name} allocates {worst} bytes more than {times} times the {most} that came"));
+            broken.push(format!(
+                "{name} allocates {worst} bytes more than {times} times the {most} that came"
+            ));
         }
     }
     assert!(broken.is_empty(), "{broken:#?}");

@@ -1,5 +1,5 @@
-//! A TLS session with an unauthenticated peer takes less than 128 KiB, whatever the peer sends. This test
-//! runs alone in its process, since other tests would be counted, too.
+//! A TLS session with an unauthenticated peer takes less than 128 KiB, whatever the peer sends.
+//! This test runs alone in its process, since other tests would be counted, too.
 
 use std::alloc::System;
 use std::sync::Arc;
@@ -33,8 +33,8 @@ fn held(region: &Region<'_, System>) -> isize {
     bytes(change.bytes_allocated) - bytes(change.bytes_deallocated)
 }
 
-/// A server that receives bytes in pieces, like from a socket, with the largest amount of memory that it
-/// took.
+/// A server that receives bytes in pieces, like from a socket, with the largest amount of memory
+/// that it took.
 struct Server {
     session: ServerConnection,
     most: isize,
@@ -53,7 +53,9 @@ impl Server {
         let (before, region) = (self.most, Region::new(ALLOCATOR));
         for mut piece in bytes.chunks(64 << 10) {
             while !piece.is_empty() {
-                if self.session.read_tls(&mut piece).is_err() || self.session.process_new_packets().is_err() {
+                if self.session.read_tls(&mut piece).is_err()
+                    || self.session.process_new_packets().is_err()
+                {
                     return false;
                 }
                 self.most = self.most.max(before + held(&region));
@@ -109,8 +111,16 @@ fn an_unfinished_handshake_holds_little_however_it_is_long() {
         (2, 6, false),
     ] {
         let mut server = Server::new(&policy);
-        assert_eq!(server.hear(&unfinished(says, sent)), goes_on, "{says} bytes were announced, {sent} sent");
-        assert!(server.most < MOST, "{says} bytes were announced, {sent} sent, and {} are held", server.most);
+        assert_eq!(
+            server.hear(&unfinished(says, sent)),
+            goes_on,
+            "{says} bytes were announced, {sent} sent"
+        );
+        assert!(
+            server.most < MOST,
+            "{says} bytes were announced, {sent} sent, and {} are held",
+            server.most
+        );
     }
 }
 
@@ -120,7 +130,8 @@ fn certificates_hold_little_until_they_are_judged() {
     for kib in [1, 16, 48, 60, 63, 64, 200] {
         let chain = (0..kib).map(|_| CertificateDer::from(vec![0x30; 1000])).collect();
         let good = policy.client_config();
-        let key = good.client_auth_cert_resolver.resolve(&[], &[SignatureScheme::ECDSA_NISTP256_SHA256]);
+        let key =
+            good.client_auth_cert_resolver.resolve(&[], &[SignatureScheme::ECDSA_NISTP256_SHA256]);
         let key = CertifiedKey::new(chain, key.expect("a key").key.clone());
         let mut config = ClientConfig::clone(&good);
         config.client_auth_cert_resolver = Arc::new(Shows(Arc::new(key)));
@@ -152,7 +163,11 @@ fn certificates_hold_little_until_they_are_judged() {
         assert!(server.most < MOST, "{kib} certificates, and {} bytes are held", server.most);
         if went_on {
             assert!(!server.hear(&rest[rest.len() - 100..]), "they are no certificates");
-            assert!(server.most < MOST, "{kib} certificates are judged, and {} bytes are held", server.most);
+            assert!(
+                server.most < MOST,
+                "{kib} certificates are judged, and {} bytes are held",
+                server.most
+            );
         }
     }
 }

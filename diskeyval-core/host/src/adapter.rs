@@ -1,5 +1,5 @@
-//! All that an adapter needs: the start of a node or client, and its driver. The adapter adds sockets, TLS
-//! sessions and a way to wait.
+//! All that an adapter needs: the start of a node or client, and its driver. The adapter adds
+//! sockets, TLS sessions and a way to wait.
 
 mod driver;
 pub mod hooks;
@@ -29,8 +29,8 @@ const CLIENT_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The address of what does not listen.
 pub(crate) const NO_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 
-/// A node or client that runs as soon as its driver takes turns. [`into_store`](Started::into_store) gives it
-/// the calls of programs.
+/// A node or client that runs as soon as its driver takes turns.
+/// [`into_store`](Started::into_store) gives it the calls of programs.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Started {
@@ -45,9 +45,9 @@ pub struct Started {
     pub(crate) directory_free: Latch,
 }
 
-/// Starts a node that listens on `listener`: checks the configuration, locks the directory, and opens the
-/// ports of the configuration. May block. Writes the real address of the listener, and an id that was drawn,
-/// to `config`.
+/// Starts a node that listens on `listener`: checks the configuration, locks the directory, and
+/// opens the ports of the configuration. May block. Writes the real address of the listener, and an
+/// id that was drawn, to `config`.
 ///
 /// `wake` ends the adapter's present wait, or its next one. Any thread may call it.
 ///
@@ -76,10 +76,21 @@ pub fn start_client(
     let PreparedClient { settings, policy, renewal, seed } = prepare_client(config)?;
     let (name, limits) = (settings.name().clone(), Limits::default());
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let shared =
-        Arc::new(NodeShared::new(NodeInfo::client(name.clone()), &limits, Some(renewal), runtime, wake));
-    let connections =
-        Connections::new(name, true, policy, CLIENT_HANDSHAKE_TIMEOUT, &limits, shared.inbox.waker());
+    let shared = Arc::new(NodeShared::new(
+        NodeInfo::client(name.clone()),
+        &limits,
+        Some(renewal),
+        runtime,
+        wake,
+    ));
+    let connections = Connections::new(
+        name,
+        true,
+        policy,
+        CLIENT_HANDSHAKE_TIMEOUT,
+        &limits,
+        shared.inbox.waker(),
+    );
     let driver = Driver::new(shared.clone(), turns, connections, None)?;
     let handle = Handle::new(shared, config.timeout);
     let (directory_free, _) = Latch::new();

@@ -1,4 +1,5 @@
-//! What programs call, once for both adapters: the handle of a node or client, and the types of its results.
+//! What programs call, once for both adapters: the handle of a node or client, and the types of its
+//! results.
 
 pub(crate) mod handle;
 pub(crate) mod lock_queue;

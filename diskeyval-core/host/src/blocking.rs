@@ -9,8 +9,8 @@ use event_listener::Event;
 
 use crate::sync::lock;
 
-/// Runs work that may block on a thread of its own. The work begins at the first poll, and is completed even
-/// if the future is dropped.
+/// Runs work that may block on a thread of its own. The work begins at the first poll, and is
+/// completed even if the future is dropped.
 ///
 /// A thread for each call suits only rare work, such as the end of a node.
 pub async fn unblock<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {

@@ -1,5 +1,5 @@
-//! The clock of a driver. It includes the time during which the machine was suspended: a node that wakes up
-//! after an hour must know that its lease and its elections are an hour old.
+//! The clock of a driver. It includes the time during which the machine was suspended: a node that
+//! wakes up after an hour must know that its lease and its elections are an hour old.
 //!
 //! `Instant` of the standard library does not advance meanwhile on Linux and on Apple's systems.
 
@@ -16,7 +16,8 @@ use diskeyval_proto::Instant;
 #[cfg(any(target_os = "linux", target_os = "android"))]
 const CLOCK: ClockId = ClockId::Boottime;
 
-/// The clock of the operating system that includes suspension. On Linux, the clock with this name does not.
+/// The clock of the operating system that includes suspension. On Linux, the clock with this name
+/// does not.
 #[cfg(target_vendor = "apple")]
 const CLOCK: ClockId = ClockId::Monotonic;
 
@@ -34,8 +35,8 @@ impl Default for Clock {
 }
 
 impl Clock {
-    /// Creates a clock. If the system has a clock that includes suspension, all clocks of a machine show the
-    /// same time; otherwise each begins at zero.
+    /// Creates a clock. If the system has a clock that includes suspension, all clocks of a machine
+    /// show the same time; otherwise each begins at zero.
     pub fn new() -> Clock {
         Clock {
             #[cfg(not(any(target_os = "linux", target_os = "android", target_vendor = "apple")))]
@@ -43,7 +44,8 @@ impl Clock {
         }
     }
 
-    /// Returns the current time for the engine. Call this once a turn, after the last input was received.
+    /// Returns the current time for the engine. Call this once a turn, after the last input was
+    /// received.
     pub fn now(&self) -> Instant {
         Instant::from_nanos(self.nanos())
     }

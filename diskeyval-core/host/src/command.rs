@@ -47,7 +47,9 @@ pub use help::{all_commands, describe_command, list_commands, list_in_one_line};
 pub use init::answer_init;
 pub use kinds::Command;
 pub use line::read_command;
-pub use locks::{COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply};
+pub use locks::{
+    COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply,
+};
 pub(super) use operate::caller_has_left;
 pub use operate::{Awaited, Operate, error_reply, not_for_clients};
 pub use ranges::update_line;

@@ -1,4 +1,5 @@
-//! What needs the cryptography provider that this program was built with: random numbers, and TLS settings.
+//! What needs the cryptography provider that this program was built with: random numbers, and TLS
+//! settings.
 
 use std::io;
 use std::sync::Arc;
@@ -26,7 +27,8 @@ pub(crate) fn policy(pem: &Tls, own: &Identity) -> Result<Policy, ConfigError> {
     match provider() {
         Some(provider) => Policy::of(pem, own, Arc::new(provider)),
         None => {
-            let why = "this program was built without cryptography: enable the feature `ring` or `aws-lc-rs`"
+            let why = "this program was built without cryptography: enable the feature `ring` or \
+                       `aws-lc-rs`"
                 .into();
             Err(ConfigError::BadTls { part: "cert", why })
         }
@@ -44,9 +46,9 @@ fn provider() -> Option<CryptoProvider> {
 pub(crate) fn no_tls() -> ConfigError {
     ConfigError::BadTls {
         part: "cert",
-        why: "there is none, and nodes speak only mutual TLS: give a secret with `Config::secret_file` \
-              (`from_env` reads DISKEYVAL_SECRET_FILE), or \
-              set certificate, key and CA with `Config::tls`, or their files with `Config::tls_files` (for a \
+        why: "there is none, and nodes speak only mutual TLS: give a secret with \
+              `Config::secret_file` (`from_env` reads DISKEYVAL_SECRET_FILE), or set certificate, \
+              key and CA with `Config::tls`, or their files with `Config::tls_files` (for a \
               client, `ClientConfig` has the same methods)"
             .into(),
     }

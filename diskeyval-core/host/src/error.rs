@@ -25,8 +25,8 @@ pub enum StartError {
         /// The error of the operating system.
         source: io::Error,
     },
-    /// Another user owns the directory or a file in it, and this process may not use that. This happens if a
-    /// command such as `recover` was run by root.
+    /// Another user owns the directory or a file in it, and this process may not use that. This
+    /// happens if a command such as `recover` was run by root.
     OtherOwner {
         /// The directory or file.
         path: PathBuf,
@@ -68,8 +68,8 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Returns [`StartError::Io`] for a failed operation. `what` continues the text "cannot …", for example `start a
-    /// thread`.
+    /// Returns [`StartError::Io`] for a failed operation. `what` continues the text "cannot …", for
+    /// example `start a thread`.
     pub fn io(what: &'static str, source: io::Error) -> StartError {
         StartError::Io { what, source }
     }
@@ -79,14 +79,16 @@ impl StartError {
 pub(super) const RAISE_LIMIT: &str =
     "raise the limit of this process (`ulimit -n`, or `LimitNOFILE` of systemd)";
 
-/// Returns which limit to raise, if the error is that too many files are open. Sockets count, too, so a flood
-/// of connections can cause it.
+/// Returns which limit to raise, if the error is that too many files are open. Sockets count, too,
+/// so a flood of connections can cause it.
 #[cfg(unix)]
 pub(super) fn too_many_open(error: &io::Error) -> Option<&'static str> {
     use rustix::io::Errno;
     match Errno::from_io_error(error) {
         Some(Errno::MFILE) => Some(RAISE_LIMIT),
-        Some(Errno::NFILE) => Some("raise the limit of this machine (`sysctl fs.file-max` on Linux)"),
+        Some(Errno::NFILE) => {
+            Some("raise the limit of this machine (`sysctl fs.file-max` on Linux)")
+        }
         _ => None,
     }
 }
@@ -96,8 +98,8 @@ pub(super) fn too_many_open(_: &io::Error) -> Option<&'static str> {
     None
 }
 
-/// Returns the text of an error of the operating system. If too many files are open, it says which limit to
-/// raise.
+/// Returns the text of an error of the operating system. If too many files are open, it says which
+/// limit to raise.
 pub fn io_error_text(error: &io::Error) -> String {
     match too_many_open(error) {
         Some(remedy) => format!("{error}: {remedy}"),
@@ -120,12 +122,12 @@ impl fmt::Display for StartError {
                 let remedy = match source.kind() {
                     _ if let Some(remedy) = too_many_open(source) => remedy,
                     io::ErrorKind::AddrInUse => {
-                        "another process listens there: end it, or choose another port (0 takes any that is \
-                         free)"
+                        "another process listens there: end it, or choose another port (0 takes \
+                         any that is free)"
                     }
                     io::ErrorKind::AddrNotAvailable => {
-                        "this machine has no such address: choose one of its own, or 0.0.0.0 or :: for all \
-                         of them"
+                        "this machine has no such address: choose one of its own, or 0.0.0.0 or :: \
+                         for all of them"
                     }
                     io::ErrorKind::PermissionDenied => {
                         "this process may not use that port: choose one above 1023"
@@ -159,8 +161,8 @@ impl fmt::Display for StartError {
                 let name = if *owner == 0 { "root".into() } else { format!("user {owner}") };
                 write!(
                     f,
-                    "{path} belongs to {name}, and this process, of user {user}, may not use it: give it to \
-                     that user (`sudo chown -R {user} {dir}`)"
+                    "{path} belongs to {name}, and this process, of user {user}, may not use it: \
+                     give it to that user (`sudo chown -R {user} {dir}`)"
                 )
             }
             StartError::DirectoryInUse { path, holder } => {
@@ -172,7 +174,11 @@ impl fmt::Display for StartError {
             }
             StartError::HalfRestored { path } => {
                 let path = path.display();
-                write!(f, "a restore into {path} was interrupted: delete that directory and restore again")
+                write!(
+                    f,
+                    "a restore into {path} was interrupted: delete that directory and restore \
+                     again"
+                )
             }
             StartError::Control { path, source } => {
                 let remedy = match source.kind() {
@@ -188,7 +194,9 @@ impl fmt::Display for StartError {
                 write!(f, "cannot open the control socket {}: {source}; {remedy}", path.display())
             }
             StartError::Storage(fault) => fault.fmt(f),
-            StartError::Io { what, source } => write!(f, "cannot {what}: {}", io_error_text(source)),
+            StartError::Io { what, source } => {
+                write!(f, "cannot {what}: {}", io_error_text(source))
+            }
         }
     }
 }
@@ -228,10 +236,12 @@ mod tests {
     #[test]
     fn a_node_that_cannot_listen_says_where_why_and_what_to_do() {
         let address = Address::new("::1", 8050).expect("a good address");
-        let in_use = StartError::Bind { address: address.clone(), source: io::ErrorKind::AddrInUse.into() };
+        let in_use =
+            StartError::Bind { address: address.clone(), source: io::ErrorKind::AddrInUse.into() };
         let text = in_use.to_string();
         assert!(text.contains("[::1]:8050") && text.contains("another port"), "{text}");
-        let elsewhere = StartError::Bind { address, source: io::ErrorKind::AddrNotAvailable.into() };
+        let elsewhere =
+            StartError::Bind { address, source: io::ErrorKind::AddrNotAvailable.into() };
         assert!(elsewhere.to_string().contains("no such address"), "{elsewhere}");
     }
 

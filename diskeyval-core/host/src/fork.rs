@@ -1,5 +1,5 @@
-//! Notices that this process is a forked child. A child has the memory and the descriptors of its parent, but
-//! none of its other threads.
+//! Notices that this process is a forked child. A child has the memory and the descriptors of its
+//! parent, but none of its other threads.
 
 use crate::sync::{Mutex, MutexGuard, lock};
 
@@ -16,8 +16,8 @@ impl ForkGuard {
     }
 }
 
-/// A mutex with another value in a forked child. The driver may have held the parent's at the fork, and would
-/// never release it.
+/// A mutex with another value in a forked child. The driver may have held the parent's at the fork,
+/// and would never release it.
 #[derive(Debug)]
 pub(crate) struct PerProcess<T> {
     process: ForkGuard,
@@ -27,7 +27,11 @@ pub(crate) struct PerProcess<T> {
 
 impl<T> PerProcess<T> {
     pub(crate) fn new(own: T, in_child: T) -> PerProcess<T> {
-        PerProcess { process: ForkGuard::default(), own: Mutex::new(own), in_child: Mutex::new(in_child) }
+        PerProcess {
+            process: ForkGuard::default(),
+            own: Mutex::new(own),
+            in_child: Mutex::new(in_child),
+        }
     }
 
     #[inline]

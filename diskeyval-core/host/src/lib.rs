@@ -1,6 +1,9 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
-#![cfg_attr(not(feature = "redis"), allow(dead_code, reason = "only the Redis port uses some of the host"))]
+#![cfg_attr(
+    not(feature = "redis"),
+    allow(dead_code, reason = "only the Redis port uses some of the host")
+)]
 
 pub mod adapter;
 mod api;
@@ -26,9 +29,9 @@ mod threads;
 mod troubles;
 
 pub use api::handle::{
-    Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView, NodeInfo,
-    NodeShared, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
-    Transaction, Watcher, shut_down, wait, within, without_waiting,
+    Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView,
+    NodeInfo, NodeShared, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers,
+    Subscription, Transaction, Watcher, shut_down, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
@@ -43,7 +46,9 @@ pub use clock::{Clock, TimeSource};
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
 pub use dev::cluster::{ClusterError, DevCluster, dev_cluster, leader_among};
-pub use disk::backup::{BackupError, read_backup, read_backup_from, save_backup, save_chunks, verify_backup};
+pub use disk::backup::{
+    BackupError, read_backup, read_backup_from, save_backup, save_chunks, verify_backup,
+};
 pub use disk::directory::Directory;
 pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};

@@ -1,4 +1,5 @@
-//! The log: its targets, and macros that keep a panic of the program's subscriber away from the node.
+//! The log: its targets, and macros that keep a panic of the program's subscriber away from the
+//! node.
 //!
 //! Programs filter by the targets, so these keep their released names wherever the code is.
 
@@ -21,8 +22,8 @@ pub(crate) const TURNS: &str = "diskeyval_core::host::turns";
 /// How many threads of this process are passing an event of ours to the subscriber.
 static IN_SUBSCRIBER: AtomicUsize = AtomicUsize::new(0);
 
-/// Runs a log macro of `tracing`. If the subscriber panics, only the event is lost. `tracing-subscriber` does
-/// so when stderr fails.
+/// Runs a log macro of `tracing`. If the subscriber panics, only the event is lost.
+/// `tracing-subscriber` does so when stderr fails.
 pub fn log_guarded(event: impl FnOnce()) {
     IN_SUBSCRIBER.fetch_add(1, Ordering::Relaxed);
     _ = catch_unwind(AssertUnwindSafe(event));
@@ -50,4 +51,6 @@ macro_rules! guarded_error {
     ($($event:tt)*) => { $crate::log::log_guarded(|| tracing::error! { $($event)* }) };
 }
 
-pub(crate) use {guarded_debug as debug, guarded_error as error, guarded_info as info, guarded_warn as warn};
+pub(crate) use {
+    guarded_debug as debug, guarded_error as error, guarded_info as info, guarded_warn as warn,
+};

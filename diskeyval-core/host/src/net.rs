@@ -1,5 +1,5 @@
-//! The connections between nodes and to remote clients. This module decides about them, and the adapters own
-//! their sockets.
+//! The connections between nodes and to remote clients. This module decides about them, and the
+//! adapters own their sockets.
 
 pub(crate) mod connections;
 pub(crate) mod discovery;

@@ -1,5 +1,5 @@
-//! The three ports that both adapters share: for Redis clients, for monitoring, and for operators. Each has
-//! its own sockets and threads.
+//! The three ports that both adapters share: for Redis clients, for monitoring, and for operators.
+//! Each has its own sockets and threads.
 
 pub(crate) mod connections;
 pub(crate) mod control;

@@ -1,5 +1,5 @@
-//! The adapter of the simulator: the turns, inbox, local reads and handles of a real node, on simulated time and without threads.
-//! `diskeyval-core` does not re-export this module.
+//! The adapter of the simulator: the turns, inbox, local reads and handles of a real node, on
+//! simulated time and without threads. `diskeyval-core` does not re-export this module.
 //!
 //! ```text
 //! simulator: inputs ──▶ Driver ──▶ Turns ──▶ Driver ──▶ simulator: messages, disk operations, what the program has got
@@ -27,5 +27,6 @@ pub async fn ready(node: &Handle) -> Result<(), String> {
 
 /// Answers the command `health`.
 pub async fn health(node: &Handle) -> String {
-    crate::command::health(node.is_client(), |key, read| node.get_with(key, read), || node.status()).await
+    crate::command::health(node.is_client(), |key, read| node.get_with(key, read), || node.status())
+        .await
 }

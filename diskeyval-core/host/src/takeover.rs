@@ -1,7 +1,7 @@
 //! Takes over a port or a directory from a node that has just ended.
 //!
-//! A process that was killed may still hold it. So may a child that another thread of the program is
-//! starting: until the child executes its program, it has copies of all descriptors.
+//! A process that was killed may still hold it. So may a child that another thread of the program
+//! is starting: until the child executes its program, it has copies of all descriptors.
 
 use std::io::{self, ErrorKind};
 use std::thread;
@@ -11,7 +11,10 @@ const RETRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Repeats an attempt for half a second, as long as it fails with the error `in_use`.
-pub(crate) fn take_over<T>(in_use: ErrorKind, mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+pub(crate) fn take_over<T>(
+    in_use: ErrorKind,
+    mut attempt: impl FnMut() -> io::Result<T>,
+) -> io::Result<T> {
     for _ in 0..RETRIES {
         match attempt() {
             Err(error) if error.kind() == in_use => thread::sleep(PAUSE),

@@ -5,8 +5,12 @@ use std::thread::{Builder, JoinHandle};
 
 /// Starts a thread with a name.
 ///
-/// The work is boxed, because the standard library compiles about ten kilobytes of code for each type of closure that it is given.
-pub fn spawn_thread(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+/// The work is boxed, because the standard library compiles about ten kilobytes of code for each
+/// type of closure that it is given.
+pub fn spawn_thread(
+    name: &str,
+    work: impl FnOnce() + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
     spawn_boxed(name, Box::new(work))
 }
 

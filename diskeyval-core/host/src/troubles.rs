@@ -1,8 +1,8 @@
-//! Classifies the troubles that the engine does not see. [`Trouble::class`] decides for each its counter, its
-//! log level, and whether it is a problem.
+//! Classifies the troubles that the engine does not see. [`Trouble::class`] decides for each its
+//! counter, its log level, and whether it is a problem.
 //!
-//! A lasting state of the node is a problem, which `health` lists. What a caller causes is only counted, so
-//! that no stranger can degrade `health`.
+//! A lasting state of the node is a problem, which `health` lists. What a caller causes is only
+//! counted, so that no stranger can degrade `health`.
 
 mod texts;
 
@@ -17,8 +17,8 @@ use diskeyval_proto::{Instant, Metrics, Status};
 use crate::sync::lock;
 pub(crate) use texts::{is_interrupted_handshake, is_mistake};
 
-/// The minimum time between two warnings of the same kind, so that a flood of connections does not flood the
-/// log.
+/// The minimum time between two warnings of the same kind, so that a flood of connections does not
+/// flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A kind of trouble.
@@ -46,8 +46,8 @@ pub(crate) enum Trouble {
     HandshakeRefused,
     /// The same, for the same address and reason as in the last warning.
     HandshakeRefusedAgain,
-    /// A connection has ended after its TLS hello, without a TLS error. A node that stops while it connects
-    /// causes that.
+    /// A connection has ended after its TLS hello, without a TLS error. A node that stops while it
+    /// connects causes that.
     HandshakeInterrupted,
 }
 
@@ -102,8 +102,8 @@ pub(crate) struct Troubles {
 }
 
 impl Troubles {
-    /// Counts an occurrence. If it has to be logged as a warning, returns the number of occurrences since the
-    /// last warning.
+    /// Counts an occurrence. If it has to be logged as a warning, returns the number of occurrences
+    /// since the last warning.
     pub(crate) fn count(&self, trouble: Trouble, now: Instant) -> Option<u64> {
         let (counter, may_warn) = match trouble.class() {
             Class::Lasting => unreachable!("a lasting trouble is set, and not counted"),
@@ -175,7 +175,8 @@ mod tests {
     #[test]
     fn a_flood_of_connections_is_logged_at_intervals_with_the_total() {
         let troubles = Troubles::default();
-        let count = |millis| troubles.count(Trouble::NoRoom, Instant::ZERO + Duration::from_millis(millis));
+        let count =
+            |millis| troubles.count(Trouble::NoRoom, Instant::ZERO + Duration::from_millis(millis));
         assert_eq!(count(10), Some(0), "the first is logged at once");
         for millis in 11..5_010 {
             assert_eq!(count(millis), None);
@@ -194,7 +195,9 @@ mod tests {
         let listed = || {
             let mut status = node(2);
             troubles.add_to_status(&mut status);
-            Vec::from_iter(problems(&status).into_iter().map(|it| format!("{}: {}", it.kind.name(), it.text)))
+            Vec::from_iter(
+                problems(&status).into_iter().map(|it| format!("{}: {}", it.kind.name(), it.text)),
+            )
         };
         assert_eq!(troubles.count(Trouble::HandshakeRefused, Instant::ZERO), Some(0));
         assert_eq!(troubles.count(Trouble::HandshakeInterrupted, Instant::ZERO), None);

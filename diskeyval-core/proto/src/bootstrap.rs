@@ -1,9 +1,10 @@
-//! Whether this node may take part in the bootstrap of a cluster, or has to wait for an existing one.
+//! Whether this node may take part in the bootstrap of a cluster, or has to wait for an existing
+//! one.
 //!
-//! Bootstrapping, and voting before there is a log, need an answer from every initial member. A [`Rule`] says
-//! what else they need, and when a member can be left out. A node that contacts a member of an existing
-//! cluster waits to be admitted. If the initial members of two nodes differ, both wait until that is
-//! corrected.
+//! Bootstrapping, and voting before there is a log, need an answer from every initial member. A
+//! [`Rule`] says what else they need, and when a member can be left out. A node that contacts a
+//! member of an existing cluster waits to be admitted. If the initial members of two nodes differ,
+//! both wait until that is corrected.
 
 use alloc::format;
 use alloc::string::String;
@@ -16,20 +17,22 @@ use crate::transport::{PeerState, PeerView};
 use crate::types::{Instant, StorageKind};
 
 /// What a member without permission says.
-const NEEDS_INIT: &str = "this node has found no cluster, and starts none by itself. If there was one, bring \
-    its volumes back, or `restore` a backup. For a new one, run `diskeyval ctl init` once, or call \
-    `node.init()`; in a program, `ctl` needs the option `control`";
+const NEEDS_INIT: &str = "this node has found no cluster, and starts none by itself. If there was \
+                          one, bring its volumes back, or `restore` a backup. For a new one, run \
+                          `diskeyval ctl init` once, or call `node.init()`; in a program, `ctl` \
+                          needs the option `control`";
 
 /// When the initial members bootstrap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Rule {
-    /// With directories: while an operator permits it, and all members are linked. One that is down may have
-    /// the data.
+    /// With directories: while an operator permits it, and all members are linked. One that is down
+    /// may have the data.
     OnInit,
-    /// In memory: a member that refuses connections has no data, and is left out after the grace period. A
-    /// silent one may be suspended or cut off, and is never left out.
+    /// In memory: a member that refuses connections has no data, and is left out after the grace
+    /// period. A silent one may be suspended or cut off, and is never left out.
     UnlessSilent,
-    /// With the option `bootstrap`: a silent member is left out, too, after ten times the grace period.
+    /// With the option `bootstrap`: a silent member is left out, too, after ten times the grace
+    /// period.
     AfterGrace,
 }
 
@@ -51,8 +54,8 @@ pub(crate) enum BootstrapStatus {
     Wait(String),
     /// The permission of an operator.
     NeedsInit(String),
-    /// These members were started with other initial members or another kind of storage. Someone has to
-    /// correct that.
+    /// These members were started with other initial members or another kind of storage. Someone
+    /// has to correct that.
     Disagreement(String),
     /// This cluster exists already, and has to admit the node.
     Exists(String),
@@ -73,8 +76,8 @@ impl Bootstrap {
         self.since = now;
     }
 
-    /// Returns what the bootstrap waits for, given the state of the other initial members, and whether `init`
-    /// is pending at one of them or here.
+    /// Returns what the bootstrap waits for, given the state of the other initial members, and
+    /// whether `init` is pending at one of them or here.
     pub(crate) fn check<'m>(
         &self,
         now: Instant,
@@ -91,16 +94,16 @@ impl Bootstrap {
         let disagreeing = ids_where(|state| state == PeerState::Disagrees);
         if !disagreeing.is_empty() {
             return BootstrapStatus::Disagreement(format!(
-                "{} was started with other initial members: give every node the same set of ids, then \
-                 restart",
+                "{} was started with other initial members: give every node the same set of ids, \
+                 then restart",
                 disagreeing.join(", ")
             ));
         }
         let other_storage = ids_where(|state| state == PeerState::OtherStorage);
         if !other_storage.is_empty() {
             return BootstrapStatus::Disagreement(format!(
-                "{} and this node do not keep their logs in the same kind of storage: start all members \
-                 memory-only, or all on disks",
+                "{} and this node do not keep their logs in the same kind of storage: start all \
+                 members memory-only, or all on disks",
                 other_storage.join(", ")
             ));
         }
@@ -126,11 +129,14 @@ impl Bootstrap {
         let why = match self.rule {
             Rule::OnInit => ". Any member may have the data of a cluster, so all must run",
             Rule::UnlessSilent => {
-                ". A silent member may have the data of a cluster, so it must answer, or refuse connections"
+                ". A silent member may have the data of a cluster, so it must answer, or refuse \
+                 connections"
             }
             Rule::AfterGrace => "",
         };
-        BootstrapStatus::Wait(format!("the cluster is not bootstrapped yet; waiting for {missing}{why}"))
+        BootstrapStatus::Wait(format!(
+            "the cluster is not bootstrapped yet; waiting for {missing}{why}"
+        ))
     }
 
     /// Returns `true` once the members have had the time to answer.
@@ -155,9 +161,10 @@ impl Bootstrap {
         match state {
             PeerState::NoCluster => Duration::ZERO,
             PeerState::Refusal => self.grace,
-            PeerState::Silence | PeerState::InCluster(_) | PeerState::Disagrees | PeerState::OtherStorage => {
-                self.grace * SILENT_GRACE_FACTOR
-            }
+            PeerState::Silence
+            | PeerState::InCluster(_)
+            | PeerState::Disagrees
+            | PeerState::OtherStorage => self.grace * SILENT_GRACE_FACTOR,
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Lists in data from disks and other nodes. The length of each is limited, and no memory is allocated for a
-//! length that a list only claims to have.
+//! Lists in data from disks and other nodes. The length of each is limited, and no memory is
+//! allocated for a length that a list only claims to have.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -18,7 +18,9 @@ where
 }
 
 /// The same as a queue.
-pub(crate) fn bounded_queue<'de, const MAX: usize, D, T>(deserializer: D) -> Result<VecDeque<T>, D::Error>
+pub(crate) fn bounded_queue<'de, const MAX: usize, D, T>(
+    deserializer: D,
+) -> Result<VecDeque<T>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,
@@ -71,6 +73,10 @@ mod tests {
         assert_eq!(read(&[0, 0]), Some(Lists { one: Vec::new(), other: VecDeque::new() }));
         assert_eq!(read(&[4, 7, 8, 9, 9, 2, 1, 2]), None);
         assert_eq!(read(&[3, 7, 8, 9, 3, 1, 2, 3]), None);
-        assert_eq!(read(&[0xff, 0xff, 0x7f, 0]), None, "it is shorter than the length that it claims");
+        assert_eq!(
+            read(&[0xff, 0xff, 0x7f, 0]),
+            None,
+            "it is shorter than the length that it claims"
+        );
     }
 }

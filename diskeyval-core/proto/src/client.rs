@@ -1,11 +1,12 @@
 //! A client: a program that uses the store and is no member.
 //!
-//! It has a connection to one node at a time. That node does what its own program could ask for. If the node is gone, or
-//! cannot serve, the client goes on with another one.
+//! It has a connection to one node at a time. That node does what its own program could ask for. If
+//! the node is gone, or cannot serve, the client goes on with another one.
 //!
-//! `uplink.rs` has the connection and the writes. Reads are asked again, and the client names the latest revision that it has seen,
-//! so it is never led back. For the same reason it follows another cluster only if that was recovered or restored since: the first
-//! answer of a node has its revision, which tells.
+//! `uplink.rs` has the connection and the writes. Reads are asked again, and the client names the
+//! latest revision that it has seen, so it is never led back. For the same reason it follows
+//! another cluster only if that was recovered or restored since: the first answer of a node has its
+//! revision, which tells.
 
 mod connection;
 mod nodes;
@@ -29,8 +30,8 @@ use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientQuestion};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, ClientKey, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Metrics, Refusal,
-    Ticket, Timer, is_successor, millis,
+    Asker, ClientKey, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Metrics,
+    Refusal, Ticket, Timer, is_successor, millis,
 };
 pub(crate) use connection::Expectation;
 use connection::Welcome;
@@ -40,22 +41,27 @@ pub(crate) use uplink::Uplink;
 /// The pause before something that a node could not do is sent again.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Why a request is not sent that the node would not understand. That node would close the connection.
+/// Why a request is not sent that the node would not understand. That node would close the
+/// connection.
 const OLD_NODE: &str = "the node of this client runs an older version";
 
 /// How long a client that stops waits for the end of its leases.
 const STOPS_WITHIN: Duration = Duration::from_millis(500);
 
-/// The time that a node of another cluster gets to tell its revision. The attempt to connect has its own limit.
+/// The time that a node of another cluster gets to tell its revision. The attempt to connect has
+/// its own limit.
 const REVISION_WITHIN: Duration = Duration::from_secs(1);
 
-/// The largest number of writes under way. The window of numbers is four times as large, and leases need some.
+/// The largest number of writes under way. The window of numbers is four times as large, and leases
+/// need some.
 const MOST_WRITES: usize = 2000;
 const _: () = assert!((4 * MOST_WRITES + FOR_LEASES) as u64 <= CLIENT_WINDOW);
 
-/// A client, without any I/O. It takes the same inputs and has the same effects as an [`Engine`](crate::Engine).
+/// A client, without any I/O. It takes the same inputs and has the same effects as an
+/// [`Engine`](crate::Engine).
 ///
-/// It answers the requests of a program that uses keys, and [`Request::Status`] with the status of its node. It refuses others.
+/// It answers the requests of a program that uses keys, and [`Request::Status`] with the status of
+/// its node. It refuses others.
 #[derive(Clone, Debug, Hash)]
 pub struct ClientEngine {
     key: ClientKey,
@@ -125,7 +131,8 @@ impl ClientEngine {
         self.uplink.session()
     }
 
-    /// Makes the client draw nothing: each time and each choice of a node lies at the same point of its range, in per mille.
+    /// Makes the client draw nothing: each time and each choice of a node lies at the same point of
+    /// its range, in per mille.
     #[cfg(feature = "inspect")]
     pub fn fix_jitter(&mut self, per_mille: u16) {
         self.uplink.prng.fix(per_mille);
@@ -134,7 +141,11 @@ impl ClientEngine {
     /// Returns the counters.
     pub fn metrics(&self) -> Metrics {
         let links_up = self.uplink.connections;
-        Metrics { links_up, links_down: links_up - u64::from(self.is_connected()), ..self.requests.metrics }
+        Metrics {
+            links_up,
+            links_down: links_up - u64::from(self.is_connected()),
+            ..self.requests.metrics
+        }
     }
 
     /// Returns what it expects from its node.
@@ -179,9 +190,15 @@ impl ClientEngine {
                 self.requests.refuse(ticket, &request, Refusal::Overloaded { limit: "maxReads" });
             }
             request => {
-                if let Err(request) = self.questions.add(ticket, request, deadline, &mut self.requests) {
+                if let Err(request) =
+                    self.questions.add(ticket, request, deadline, &mut self.requests)
+                {
                     let why = "a client cannot do this: ask a node".into();
-                    self.requests.refuse(ticket, &request, Refusal::ByNode { why, is_temporary: false });
+                    self.requests.refuse(
+                        ticket,
+                        &request,
+                        Refusal::ByNode { why, is_temporary: false },
+                    );
                 }
             }
         }
@@ -246,13 +263,15 @@ impl ClientEngine {
         (self.cluster, self.refused) = (Some(cluster), None);
         self.uplink.connected(conn, version, members, &mut self.requests);
         if self.process.is_some() {
-            let described = Description { host_name: self.process.clone(), ..Description::default() };
+            let described =
+                Description { host_name: self.process.clone(), ..Description::default() };
             self.uplink.send(ClientMessage::Describe(described.into()));
         }
         self.questions.repeat_all(version);
     }
 
-    /// Asks a node of another cluster for its revision. Until the answer, the connection is an attempt, and carries no request.
+    /// Asks a node of another cluster for its revision. Until the answer, the connection is an
+    /// attempt, and carries no request.
     fn ask_for_revision(&mut self, conn: ConnId, welcome: Welcome) {
         let Some(open) = self.uplink.nodes.open(conn) else { return };
         open.welcome = Some(welcome);
@@ -269,10 +288,12 @@ impl ClientEngine {
         self.uplink.nodes.open(conn)?.welcome.as_mut()
     }
 
-    /// Goes on with the cluster of a node that is at this revision, if that is a successor of the client's.
+    /// Goes on with the cluster of a node that is at this revision, if that is a successor of the
+    /// client's.
     fn follow(&mut self, conn: ConnId, revision: u64) -> Result<(), CloseReason> {
         let open = self.uplink.nodes.open(conn).ok_or(CloseReason::OutOfPlace)?;
-        let (welcome, ours) = open.welcome.take().zip(self.cluster).ok_or(CloseReason::OutOfPlace)?;
+        let (welcome, ours) =
+            open.welcome.take().zip(self.cluster).ok_or(CloseReason::OutOfPlace)?;
         let follows = is_successor(revision, self.uplink.seen);
         mutate!(follows, ClientFollowsAnyCluster => true);
         if !follows {
@@ -283,7 +304,8 @@ impl ClientEngine {
             }
             return Err(why);
         }
-        // With this revision, the former cluster is no successor in turn. Its sessions and leases mean nothing here.
+        // With this revision, the former cluster is no successor in turn. Its sessions and leases
+        // mean nothing here.
         self.uplink.seen = revision;
         self.uplink.lose_session(&mut self.requests);
         self.requests.leave_cluster();
@@ -293,7 +315,8 @@ impl ClientEngine {
 
     fn send_questions(&mut self) {
         while self.uplink.has_credit()
-            && let Some(question) = self.questions.next_to_send(self.uplink.seen, &mut self.requests)
+            && let Some(question) =
+                self.questions.next_to_send(self.uplink.seen, &mut self.requests)
         {
             self.uplink.send(question);
         }

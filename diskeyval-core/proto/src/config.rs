@@ -33,15 +33,16 @@ pub use redis::{Redis, RedisTls};
 pub use secret::Secret;
 pub use tls::{Tls, TlsFiles};
 
-/// The grace period of a peer that does not respond, as a multiple of that of one that refuses connections.
+/// The grace period of a peer that does not respond, as a multiple of that of one that refuses
+/// connections.
 pub(crate) const SILENT_GRACE_FACTOR: u32 = 10;
 
 /// Longest name of a cluster, in bytes.
 pub const MAX_CLUSTER_NAME: usize = 63;
 
-/// Configuration of a node, as a program or a file gives it. Serde reads the names of the npm package
-/// (`nodeId`, `electionTimeoutMs`, …) and refuses unknown options. Every time must be 1 ms to 1 hour; use the
-/// same times on all members.
+/// Configuration of a node, as a program or a file gives it. Serde reads the names of the npm
+/// package (`nodeId`, `electionTimeoutMs`, …) and refuses unknown options. Every time must be 1 ms
+/// to 1 hour; use the same times on all members.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -61,133 +62,140 @@ pub const MAX_CLUSTER_NAME: usize = 63;
 pub struct Config {
     /// Id of this node. Its certificate must name the same id.
     pub node_id: NodeId,
-    /// Address to listen on: a host name, an IPv4 address, or an IPv6 address without brackets. Default:
-    /// `127.0.0.1`.
+    /// Address to listen on: a host name, an IPv4 address, or an IPv6 address without brackets.
+    /// Default: `127.0.0.1`.
     #[serde(default = "default::host")]
     pub host: String,
     /// Port to listen on; 0 takes a free one. Default: 0.
     #[serde(default)]
     pub port: u16,
-    /// Address at which the other members reach this node, if it is not the listen address (NAT, `0.0.0.0`).
-    /// The node announces it to the cluster. Default: the listen address, if others can dial it.
+    /// Address at which the other members reach this node, if it is not the listen address (NAT,
+    /// `0.0.0.0`). The node announces it to the cluster. Default: the listen address, if others can
+    /// dial it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<Address>,
-    /// Joins an existing cluster instead of bootstrapping one. `peers` then lists at least one member of it.
-    /// The node is admitted after a member has added it ([`MemberChange::AddLearner`](crate::MemberChange)).
-    /// Default: false.
+    /// Joins an existing cluster instead of bootstrapping one. `peers` then lists at least one
+    /// member of it. The node is admitted after a member has added it
+    /// ([`MemberChange::AddLearner`](crate::MemberChange)). Default: false.
     #[serde(default)]
     pub join: bool,
-    /// Starts a new cluster without `init`, whenever the nodes find none. That is for tests and throwaway
-    /// clusters: **if all directories are missing once, an empty cluster serves, and fencing tokens go
-    /// back.** `join` overrides it. Default: false.
+    /// Starts a new cluster without `init`, whenever the nodes find none. That is for tests and
+    /// throwaway clusters: **if all directories are missing once, an empty cluster serves, and
+    /// fencing tokens go back.** `join` overrides it. Default: false.
     #[doc(alias = "init")]
     #[serde(default, skip_serializing_if = "is_false")]
     pub bootstrap: bool,
-    /// The data need not outlive this node. The command and `from_env` refuse to start a node of a cluster
-    /// without a directory, unless this or [`Discovery::temporary`] is set. With discovery, the two mean the
-    /// same. Default: false.
+    /// The data need not outlive this node. The command and `from_env` refuse to start a node of a
+    /// cluster without a directory, unless this or [`Discovery::temporary`] is set. With discovery,
+    /// the two mean the same. Default: false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub temporary: bool,
-    /// The other initial members. Start every member with the same set of ids. The list may also name this
-    /// node, with the port on which it listens, so that one list serves all nodes. After the bootstrap, this
-    /// is only a list of addresses to try. Default: empty.
+    /// The other initial members. Start every member with the same set of ids. The list may also
+    /// name this node, with the port on which it listens, so that one list serves all nodes. After
+    /// the bootstrap, this is only a list of addresses to try. Default: empty.
     #[serde(default)]
     pub peers: Vec<Peer>,
-    /// Finds the other replicas by a DNS name, in place of `peers`, and manages the membership by itself.
-    /// Default: none.
+    /// Finds the other replicas by a DNS name, in place of `peers`, and manages the membership by
+    /// itself. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub discovery: Option<Discovery>,
-    /// Runs this node by itself, for development: on loopback only, without a secret or other replicas,
-    /// whatever the other options say. [`Config::alone()`] has the details. Default: false.
+    /// Runs this node by itself, for development: on loopback only, without a secret or other
+    /// replicas, whatever the other options say. [`Config::alone()`] has the details. Default:
+    /// false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub alone: bool,
-    /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`. Default:
-    /// none.
+    /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`.
+    /// Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Secret>,
-    /// Certificate, private key and CA certificates as PEM text. Adapters need this, `tls_files` or `secret`.
+    /// Certificate, private key and CA certificates as PEM text. Adapters need this, `tls_files` or
+    /// `secret`.
     #[serde(default)]
     pub tls: Option<Tls>,
-    /// Files with certificate, private key and CA certificates. Adapters reload them when they change.
-    /// Default: none.
+    /// Files with certificate, private key and CA certificates. Adapters reload them when they
+    /// change. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_files: Option<TlsFiles>,
     /// Name of the cluster, 1 to 63 bytes. Nodes of clusters with other names are refused. Default:
     /// `diskeyval`.
     #[serde(default = "default::cluster")]
     pub cluster: String,
-    /// Time without contact to a leader after which a follower starts an election. Each time, the node waits
-    /// a random time between this and twice this. Default: 300 ms.
+    /// Time without contact to a leader after which a follower starts an election. Each time, the
+    /// node waits a random time between this and twice this. Default: 300 ms.
     #[serde(rename = "electionTimeoutMs", with = "millis", default = "default::election_timeout")]
     pub election_timeout: Duration,
-    /// Interval of the leader's heartbeats, at most a third of the election timeout. Default: 50 ms.
+    /// Interval of the leader's heartbeats, at most a third of the election timeout. Default:
+    /// 50 ms.
     #[serde(rename = "heartbeatMs", with = "millis", default = "default::heartbeat")]
     pub heartbeat: Duration,
-    /// Largest difference in clock rate between two nodes, in per mille (100 = 10 %), from 1 to 500. Enables
-    /// lease reads ([`Read::Lease`](crate::Read::Lease)) while this node leads. **All members then need the
-    /// same election timeout.** Default: none; `Read::Lease` uses ReadIndex.
+    /// Largest difference in clock rate between two nodes, in per mille (100 = 10 %), from 1
+    /// to 500. Enables lease reads ([`Read::Lease`](crate::Read::Lease)) while this node leads.
+    /// **All members then need the same election timeout.** Default: none; `Read::Lease` uses
+    /// ReadIndex.
     #[doc(alias = "lease")]
     #[serde(rename = "maxClockDriftPermille", default)]
     pub max_clock_drift: Option<u32>,
     /// Time limit of a read or write. Default: 2 s.
     #[serde(rename = "proposalTimeoutMs", with = "millis", default = "default::proposal_timeout")]
     pub proposal_timeout: Duration,
-    /// Time limit for a dial with its handshake, and for silence on a connection. At least the election
-    /// timeout. Default: 3 s.
+    /// Time limit for a dial with its handshake, and for silence on a connection. At least the
+    /// election timeout. Default: 3 s.
     #[serde(rename = "rpcTimeoutMs", with = "millis", default = "default::rpc_timeout")]
     pub rpc_timeout: Duration,
-    /// Time that fixed members in memory, or with `bootstrap`, wait for a missing member whose machine
-    /// refuses connections. Then a majority starts without it. With `bootstrap`, they wait ten times this for
-    /// one that does not answer at all. With discovery, the replicas must stay the same for ten times this
-    /// before they start a cluster. Default: 1 s.
+    /// Time that fixed members in memory, or with `bootstrap`, wait for a missing member whose
+    /// machine refuses connections. Then a majority starts without it. With `bootstrap`, they wait
+    /// ten times this for one that does not answer at all. With discovery, the replicas must stay
+    /// the same for ten times this before they start a cluster. Default: 1 s.
     #[serde(rename = "foundingGraceMs", with = "millis", default = "default::founding_grace")]
     pub founding_grace: Duration,
-    /// Priority of this node as leader, 0 to 255. A leader that has led undisturbed for ten election timeouts
-    /// transfers leadership to an up-to-date voter of higher priority. Any voter can still be elected.
-    /// Default: 0.
+    /// Priority of this node as leader, 0 to 255. A leader that has led undisturbed for ten
+    /// election timeouts transfers leadership to an up-to-date voter of higher priority. Any voter
+    /// can still be elected. Default: 0.
     #[serde(default)]
     pub leader_priority: u8,
-    /// Storage on disk. Without it, everything is in memory and lost when the process ends. Set it on all
-    /// members or on none. Default: none.
+    /// Storage on disk. Without it, everything is in memory and lost when the process ends. Set it
+    /// on all members or on none. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistence: Option<Persistence>,
-    /// Path of a Unix socket for commands to the running node (`diskeyval ctl --control PATH`). Only the user
-    /// that runs the node can connect. Default: with `discovery` or `alone`, `control.sock` in the directory
-    /// of the node, if a socket can be there; otherwise none.
+    /// Path of a Unix socket for commands to the running node (`diskeyval ctl --control PATH`).
+    /// Only the user that runs the node can connect. Default: with `discovery` or `alone`,
+    /// `control.sock` in the directory of the node, if a socket can be there; otherwise none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control: Option<String>,
-    /// Address at which the node shows metrics, health checks and a page for people over HTTP, to everybody
-    /// who can connect. Port 0 takes a free one. Default: none.
+    /// Address at which the node shows metrics, health checks and a page for people over HTTP, to
+    /// everybody who can connect. Port 0 takes a free one. Default: none.
     #[doc(alias = "prometheus")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub monitor: Option<Address>,
     /// Port for Redis clients. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis: Option<Redis>,
-    /// What clients may do: programs with a certificate of their own that are no nodes. Default: nothing.
+    /// What clients may do: programs with a certificate of their own that are no nodes. Default:
+    /// nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<ClientAccess>,
-    /// Directory for a full recording: each start writes a file there with every input of the engine, keys
-    /// and values included. `diskeyval replay` reads it. Default: none.
+    /// Directory for a full recording: each start writes a file there with every input of the
+    /// engine, keys and values included. `diskeyval replay` reads it. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<String>,
     /// Limits on memory, disk and connections.
     #[serde(default)]
     pub limits: Limits,
-    /// What is doubtful about the variables that the configuration was read from. The node logs that at its
-    /// start.
+    /// What is doubtful about the variables that the configuration was read from. The node logs
+    /// that at its start.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
     /// The variables that were read. The node warns of those that the program has overridden since.
     #[serde(skip)]
     pub(crate) variables: options::variables::Variables,
-    /// The options come from an operator, who can forget the directory. Code that builds a configuration
-    /// without one means that.
+    /// The options come from an operator, who can forget the directory. Code that builds a
+    /// configuration without one means that.
     #[serde(skip)]
     pub(crate) is_from_operator: bool,
 }
 
-/// Older versions refuse options that they do not know: only another value than the default is written.
+/// Older versions refuse options that they do not know: only another value than the default is
+/// written.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_false(given: &bool) -> bool {
     !given
@@ -199,10 +207,11 @@ fn is_false(given: &bool) -> bool {
 #[serde(expecting = "an object such as {\"dir\": \"data\"}")]
 #[non_exhaustive]
 pub struct Persistence {
-    /// Directory of this node alone, created if missing. A relative path starts at the working directory.
+    /// Directory of this node alone, created if missing. A relative path starts at the working
+    /// directory.
     pub dir: String,
-    /// Growth of the log, in bytes, after which the node writes a snapshot; or the size of the last snapshot,
-    /// if that is larger. 64 KiB to 1 TiB. Default: 64 MiB.
+    /// Growth of the log, in bytes, after which the node writes a snapshot; or the size of the last
+    /// snapshot, if that is larger. 64 KiB to 1 TiB. Default: 64 MiB.
     ///
     /// The node keeps a quarter of this size in memory for replicas that return, up to a quarter of
     /// `log_bytes`.
@@ -220,7 +229,9 @@ impl Persistence {
 /// Another initial member and its address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[serde(expecting = "an object such as {\"nodeId\": \"n2\", \"host\": \"10.0.0.2\", \"port\": 8050}")]
+#[serde(
+    expecting = "an object such as {\"nodeId\": \"n2\", \"host\": \"10.0.0.2\", \"port\": 8050}"
+)]
 pub struct Peer {
     /// Id of the member.
     pub node_id: NodeId,
@@ -266,11 +277,16 @@ mod default {
 mod millis {
     use super::{Deserialize, Deserializer, Duration, Serializer};
 
-    pub(super) fn serialize<S: Serializer>(span: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(super) fn serialize<S: Serializer>(
+        span: &Duration,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         serializer.serialize_u64(u64::try_from(span.as_millis()).unwrap_or(u64::MAX))
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Duration, D::Error> {
         Ok(Duration::from_millis(u64::deserialize(deserializer)?))
     }
 
@@ -345,8 +361,8 @@ impl Config {
         self
     }
 
-    /// Stores the data of the node in this directory, unless the configuration has one already, as from
-    /// `DISKEYVAL_DATA`.
+    /// Stores the data of the node in this directory, unless the configuration has one already, as
+    /// from `DISKEYVAL_DATA`.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -416,15 +432,16 @@ impl Config {
         self
     }
 
-    /// Sets the files of certificate, private key and CA certificates. Adapters read them at the start and
-    /// when they change ([`TlsFiles`]).
+    /// Sets the files of certificate, private key and CA certificates. Adapters read them at the
+    /// start and when they change ([`TlsFiles`]).
     #[must_use]
     pub fn tls_files(mut self, cert: &str, key: &str, ca: &str) -> Config {
         self.tls_files = Some(TlsFiles::at(cert, key, ca));
         self
     }
 
-    /// Lets a client use this node ([`clients`](Config::clients)). Use the same entries at all nodes.
+    /// Lets a client use this node ([`clients`](Config::clients)). Use the same entries at all
+    /// nodes.
     #[must_use]
     pub fn allow(mut self, client: ClientAccess) -> Config {
         self.clients.push(client);
@@ -440,11 +457,15 @@ impl Config {
         if self.alone { without_cluster(self)?.settings() } else { self.settings() }
     }
 
-    /// Refuses a node of a cluster that would keep its data in memory only because an operator has given it
-    /// no directory.
+    /// Refuses a node of a cluster that would keep its data in memory only because an operator has
+    /// given it no directory.
     pub(crate) fn check_directory(&self) -> Result<(), ConfigError> {
         let is_memory_meant = !self.is_from_operator || self.alone || self.is_temporary();
-        if self.persistence.is_some() || is_memory_meant { Ok(()) } else { Err(ConfigError::NoDirectory) }
+        if self.persistence.is_some() || is_memory_meant {
+            Ok(())
+        } else {
+            Err(ConfigError::NoDirectory)
+        }
     }
 
     fn is_temporary(&self) -> bool {
@@ -456,14 +477,17 @@ impl Config {
         let (listed_at, peers) = self.check_peers(&own_address)?;
         self.check_times()?;
         if self.tls.is_some() && self.tls_files.is_some() {
-            let why = "it is given both as text (`tls`) and as a file (`tlsFiles`): give one of them".into();
+            let why = "it is given both as text (`tls`) and as a file (`tlsFiles`): give one of \
+                       them"
+                .into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
         secret::check_alone(self.secret.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
         self.discovery.iter().try_for_each(|discovery| discovery.check(self))?;
         let limits = self.limits.with_room_for_largest_write();
         limits.check()?;
-        let compact_every = self.persistence.as_ref().map_or(default::compact_every(), |p| p.compact_every);
+        let compact_every =
+            self.persistence.as_ref().map_or(default::compact_every(), |p| p.compact_every);
         if !(MIN_COMPACT_EVERY..=MAX_COMPACT_EVERY).contains(&compact_every) {
             return Err(ConfigError::BadLimit {
                 limit: "compactEvery",
@@ -507,7 +531,11 @@ impl Config {
             rpc_timeout: self.rpc_timeout,
             founding_grace: self.founding_grace,
             leader_priority: self.leader_priority,
-            storage: if self.persistence.is_some() { StorageKind::Disk } else { StorageKind::Memory },
+            storage: if self.persistence.is_some() {
+                StorageKind::Disk
+            } else {
+                StorageKind::Memory
+            },
             compact_every,
             clients: self.clients.clone(),
             limits: limits.fitted(),
@@ -528,7 +556,10 @@ impl Config {
             ("proposalTimeoutMs", self.proposal_timeout),
             ("rpcTimeoutMs", self.rpc_timeout),
             ("foundingGraceMs", self.founding_grace),
-            ("lookEveryMs", self.tls_files.as_ref().map_or(default::look_every(), |files| files.look_every)),
+            (
+                "lookEveryMs",
+                self.tls_files.as_ref().map_or(default::look_every(), |files| files.look_every),
+            ),
         ] {
             if given < Duration::from_millis(1) || given > HOUR {
                 return bad(option, given, "1 ms to 1 hour");
@@ -568,7 +599,8 @@ pub struct Settings {
     pub(crate) cluster: String,
     pub(crate) election_timeout: Duration,
     pub(crate) heartbeat: Duration,
-    /// Length of a leader's lease, counted from the start of the quorum round. `None` disables lease reads.
+    /// Length of a leader's lease, counted from the start of the quorum round. `None` disables
+    /// lease reads.
     pub(crate) lease: Option<Duration>,
     pub(crate) rpc_timeout: Duration,
     pub(crate) founding_grace: Duration,
@@ -578,17 +610,19 @@ pub struct Settings {
     pub(crate) compact_every: u64,
     pub(crate) clients: Vec<ClientAccess>,
     pub(crate) limits: Limits,
-    /// The limits as the user gave them, before they were fitted to the memory. With `None`, `limits` never
-    /// change.
+    /// The limits as the user gave them, before they were fitted to the memory. With `None`,
+    /// `limits` never change.
     pub(crate) given_limits: Option<Limits>,
-    /// The version that the node reports. The simulator and a replay set another than that of this program.
+    /// The version that the node reports. The simulator and a replay set another than that of this
+    /// program.
     pub(crate) version: ProgramVersion,
     /// The highest version of the protocol to speak, for tests with older programs.
     pub(crate) highest_protocol: Option<u16>,
-    /// The driver begins a turn whenever one is due, so a turn can leave committed entries to the next.
+    /// The driver begins a turn whenever one is due, so a turn can leave committed entries to the
+    /// next.
     pub(crate) applies_later: bool,
-    /// Where a real node listens, and its option `advertise`. The engine only keeps them for the host, which
-    /// resolves the names of discovery for each engine that has them.
+    /// Where a real node listens, and its option `advertise`. The engine only keeps them for the
+    /// host, which resolves the names of discovery for each engine that has them.
     pub(crate) listener: Option<(SocketAddr, Option<Address>)>,
 }
 
@@ -624,7 +658,8 @@ impl Settings {
         &self.limits
     }
 
-    /// Lets the limits follow the memory of the process, as far as `given` leaves them to their defaults.
+    /// Lets the limits follow the memory of the process, as far as `given` leaves them to their
+    /// defaults.
     pub(crate) fn follow_memory_limit(&mut self, given: &Limits) {
         self.given_limits = Some(given.with_room_for_largest_write());
     }
@@ -634,10 +669,14 @@ impl Settings {
         self.applies_later
     }
 
-    /// Returns the bytes of one kind of work that a turn may do although it could wait. Without a driver that
-    /// keeps every deadline, no work can wait.
+    /// Returns the bytes of one kind of work that a turn may do although it could wait. Without a
+    /// driver that keeps every deadline, no work can wait.
     pub(crate) fn allowance(&self) -> usize {
-        if self.driver_keeps_deadlines() { (self.limits.append_window / 8).max(1) } else { usize::MAX }
+        if self.driver_keeps_deadlines() {
+            (self.limits.append_window / 8).max(1)
+        } else {
+            usize::MAX
+        }
     }
 }
 
@@ -647,8 +686,9 @@ mod tests {
     use alloc::format;
 
     fn three() -> Config {
-        let config =
-            Config::new("n1").and_then(|c| c.peer("n2", "localhost", 2)).and_then(|c| c.peer("n3", "::1", 3));
+        let config = Config::new("n1")
+            .and_then(|c| c.peer("n2", "localhost", 2))
+            .and_then(|c| c.peer("n3", "::1", 3));
         config.expect("all names are good")
     }
 
@@ -674,8 +714,11 @@ mod tests {
             let error = config.validate().expect_err("it has no interface").to_string();
             assert!(error.contains("link-local") && error.contains("%eth0"), "{error}");
         }
-        assert!(three().peer("n4", "fe80::1%eth0", 4).is_ok_and(|config| config.validate().is_ok()));
-        // An address found by binding it has no interface name, so it cannot be announced to others.
+        assert!(
+            three().peer("n4", "fe80::1%eth0", 4).is_ok_and(|config| config.validate().is_ok())
+        );
+        // An address found by binding it has no interface name, so it cannot be announced to
+        // others.
         let bound = three().listen("fe80::1", 1).validate().expect("it listens there");
         assert_eq!(bound.announced, None);
     }
@@ -713,13 +756,22 @@ mod tests {
         ));
         let mut never = three();
         never.election_timeout = Duration::ZERO;
-        assert!(matches!(never.validate(), Err(ConfigError::BadTiming { option: "electionTimeoutMs", .. })));
+        assert!(matches!(
+            never.validate(),
+            Err(ConfigError::BadTiming { option: "electionTimeoutMs", .. })
+        ));
         let mut narrow = three();
         narrow.limits.append_window = narrow.limits.max_value;
-        assert!(matches!(narrow.validate(), Err(ConfigError::BadLimit { limit: "appendWindow", .. })));
+        assert!(matches!(
+            narrow.validate(),
+            Err(ConfigError::BadLimit { limit: "appendWindow", .. })
+        ));
         let mut shallow = three();
         shallow.limits.send_buffer = 4 * shallow.limits.append_window - 1;
-        assert!(matches!(shallow.validate(), Err(ConfigError::BadLimit { limit: "sendBuffer", .. })));
+        assert!(matches!(
+            shallow.validate(),
+            Err(ConfigError::BadLimit { limit: "sendBuffer", .. })
+        ));
     }
 
     #[test]
@@ -729,7 +781,8 @@ mod tests {
             config.limits.max_value = 8 << 20;
             change(&mut config.limits);
             config.validate().map(|settings| {
-                [settings.limits.append_window, settings.limits.send_buffer].map(|bytes| bytes >> 20)
+                [settings.limits.append_window, settings.limits.send_buffer]
+                    .map(|bytes| bytes >> 20)
             })
         };
         assert_eq!(with(|_| {}), Ok([16, 64]));

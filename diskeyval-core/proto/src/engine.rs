@@ -1,8 +1,8 @@
-//! The type that drivers, the simulator and the fuzz targets call. It connects the parts, and fixes the order of the steps of a
-//! turn. The rules themselves are in the parts and in `engine/wiring/`.
+//! The type that drivers, the simulator and the fuzz targets call. It connects the parts, and fixes
+//! the order of the steps of a turn. The rules themselves are in the parts and in `engine/wiring/`.
 
-// Each part may name only those before it. `tests/tidy/dependencies.rs` checks this order: disk, own, clients, state, parts, peers,
-// observer, autopilot, wiring.
+// Each part may name only those before it. `tests/tidy/dependencies.rs` checks this order: disk,
+// own, clients, state, parts, peers, observer, autopilot, wiring.
 mod autopilot;
 mod clients;
 mod disk;
@@ -50,8 +50,8 @@ use wiring::standing::{self, refusal};
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
 ///
-/// The caller works in turns. A second turn while the first is open, or while the effects of the last turn
-/// are still being performed, does not compile:
+/// The caller works in turns. A second turn while the first is open, or while the effects of the
+/// last turn are still being performed, does not compile:
 ///
 /// ```compile_fail,E0499
 /// # use diskeyval_proto as diskeyval_core;
@@ -157,7 +157,8 @@ pub struct Engine {
 enum Pass {
     /// There was nothing to do.
     Idle,
-    /// Writes were replicated, acknowledged or applied. None of that gives another pass anything to do.
+    /// Writes were replicated, acknowledged or applied. None of that gives another pass anything to
+    /// do.
     Complete,
     /// Something changed that earlier steps depend on, so another pass may find more to do.
     Partial,
@@ -175,8 +176,8 @@ impl TakeTurns for Engine {
 }
 
 impl Engine {
-    /// Opens a turn. Read `now` from the clock only after the last input of the turn has arrived: answers
-    /// of this turn are valid at that time.
+    /// Opens a turn. Read `now` from the clock only after the last input of the turn has arrived:
+    /// answers of this turn are valid at that time.
     pub fn turn(&mut self, now: Instant) -> Turn<'_> {
         self.now = self.now.max(now);
         self.transport.wake(self.now);
@@ -186,7 +187,8 @@ impl Engine {
         if self.observer.is_active() {
             self.observer.wake(parts!(self));
         }
-        // This turn has not raised the patience yet, so the first sleep of a machine counts for one election timeout.
+        // This turn has not raised the patience yet, so the first sleep of a machine counts for one
+        // election timeout.
         self.state.clock.advance(self.now, self.raft.patience(), self.state.kv.expiries());
         if let Phase::Opening(opener) = &mut self.phase {
             self.has_begun = true;
@@ -196,8 +198,8 @@ impl Engine {
         if !self.has_begun {
             self.start_timers();
         }
-        // Consensus has to check its timers before it handles messages that arrived while this process may
-        // have been suspended.
+        // Consensus has to check its timers before it handles messages that arrived while this
+        // process may have been suspended.
         if let Some(why) = self.raft.wake(self.now) {
             self.report_step_down(why);
         }
@@ -233,7 +235,8 @@ impl Engine {
             .min();
         }
         let of_operators = earlier(self.admin.deadline(), self.inits.deadline());
-        let request = earlier(earlier(self.requests.deadline(), of_operators), self.state.deadline());
+        let request =
+            earlier(earlier(self.requests.deadline(), of_operators), self.state.deadline());
         if let Phase::Opening(opener) = &self.phase {
             let request = request.map(|at| Deadline { at, why: Timer::Request });
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
@@ -276,26 +279,28 @@ impl Engine {
     /// Returns the leader and the term. An observer has them from its member.
     #[inline]
     fn leader_and_term(&self) -> (Option<&NodeId>, Term) {
-        self.observer.observed_leader(self.facts()).unwrap_or((self.raft.leader(), self.raft.term()))
+        self.observer
+            .observed_leader(self.facts())
+            .unwrap_or((self.raft.leader(), self.raft.term()))
     }
 
-    /// Returns `true` if this node is the leader, as far as it knows. Another node may have replaced it
-    /// already.
+    /// Returns `true` if this node is the leader, as far as it knows. Another node may have
+    /// replaced it already.
     pub fn is_leader(&self) -> bool {
         self.raft.is_leader()
     }
 
-    /// Returns `true` if a committed entry admits this node's incarnation as a voter or learner, and the node knows of no
-    /// removal since. Only then does the node serve requests.
+    /// Returns `true` if a committed entry admits this node's incarnation as a voter or learner,
+    /// and the node knows of no removal since. Only then does the node serve requests.
     pub fn is_member(&self) -> bool {
         self.admission.is_member(self.state.kv.applied())
     }
 
-    /// Returns `true` if this node is admitted and no membership change is in progress. Then a rolling
-    /// restart can continue with the next node.
+    /// Returns `true` if this node is admitted and no membership change is in progress. Then a
+    /// rolling restart can continue with the next node.
     ///
-    /// With discovery, the replica must have been a voter or have seen all voters running, and may be an observer. Changes that mend the
-    /// cluster do not count.
+    /// With discovery, the replica must have been a voter or have seen all voters running, and may
+    /// be an observer. Changes that mend the cluster do not count.
     pub fn is_ready(&self) -> bool {
         standing::is_ready(self)
     }
@@ -314,8 +319,10 @@ impl Engine {
     /// Returns consensus and the last applied entry, while the node takes part.
     #[cfg(any(test, feature = "record"))]
     pub(crate) fn consensus(&self) -> Option<(&Raft, crate::types::Index)> {
-        let takes_part =
-            self.has_begun && !self.phase.is_opening() && !self.phase.is_damaged() && !self.is_over();
+        let takes_part = self.has_begun
+            && !self.phase.is_opening()
+            && !self.phase.is_damaged()
+            && !self.is_over();
         takes_part.then(|| (&self.raft, self.state.kv.applied()))
     }
 
@@ -384,7 +391,17 @@ impl Engine {
     #[inline(always)]
     fn facts(&self) -> parts::Facts<'_> {
         let Engine {
-            now, phase, own, settings, admission, snapshots, raft, transport, requests, state, ..
+            now,
+            phase,
+            own,
+            settings,
+            admission,
+            snapshots,
+            raft,
+            transport,
+            requests,
+            state,
+            ..
         } = self;
         parts::Facts {
             now: *now,
@@ -400,7 +417,8 @@ impl Engine {
         }
     }
 
-    /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.
+    /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor
+    /// been linked to all voters.
     pub(crate) fn has_settled(&self) -> bool {
         self.autopilot.has_settled
     }
@@ -430,7 +448,14 @@ impl Engine {
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
         (
             clients,
-            Server { now: *now, is_loading, limits: &settings.limits, kv: &state.kv, transport, requests },
+            Server {
+                now: *now,
+                is_loading,
+                limits: &settings.limits,
+                kv: &state.kv,
+                transport,
+                requests,
+            },
         )
     }
 
@@ -452,7 +477,8 @@ impl Engine {
         }
     }
 
-    /// Ends a turn: runs the steps of the present phase, and then turns answers and messages into effects.
+    /// Ends a turn: runs the steps of the present phase, and then turns answers and messages into
+    /// effects.
     fn finish(&mut self) {
         if self.observer.must_reset(self.facts()) {
             self.reset_outsider();
@@ -487,7 +513,8 @@ impl Engine {
         self.take_disk_ops();
     }
 
-    /// Runs the steps of a node with damaged files. It takes no part in consensus, but may observe or recover.
+    /// Runs the steps of a node with damaged files. It takes no part in consensus, but may observe
+    /// or recover.
     fn finish_while_damaged(&mut self) {
         self.transport.tick();
         // A tick brings up no link, so these are not messages.
@@ -575,15 +602,16 @@ impl Engine {
         self.snapshots.send(&mut self.raft, &self.state.kv);
         let answered = self.send_outgoing()
             || (self.observer.is_active() && self.observer.feed_can_advance(self.facts()));
-        // Removed members have been notified by now. Members in the log are linked before their entry is
-        // committed, because they may have to elect a leader.
+        // Removed members have been notified by now. Members in the log are linked before their
+        // entry is committed, because they may have to elect a leader.
         if let Configuration::Seats(entry, members) = self.raft.configuration() {
             self.transport.set_latest_members(entry, members);
         }
         if !moved && applied == Advance::None && !answered {
             return Pass::Idle;
         }
-        // Sent messages and applied writes do not unblock any earlier step, unless the end of a write makes room for another.
+        // Sent messages and applied writes do not unblock any earlier step, unless the end of a
+        // write makes room for another.
         let is_complete = applied != Advance::Other
             && self.requests.has_nothing_to_send()
             && !answered
@@ -596,9 +624,11 @@ impl Engine {
     /// Runs another pass, for an assertion. Returns `true` if it did anything.
     fn another_pass_does_work(&mut self) -> bool {
         let queued = self.transport.queued();
-        let before = (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
+        let before =
+            (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
         self.pass();
-        let after = (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
+        let after =
+            (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
         before != after || queued != self.transport.queued()
     }
 

@@ -1,7 +1,8 @@
-//! Explanation of why a cluster has no leader or makes no progress, from the [`Status`] of one or more nodes.
+//! Explanation of why a cluster has no leader or makes no progress, from the [`Status`] of one or
+//! more nodes.
 //!
-//! It knows only these statuses. It can be wrong where a node is wrong, or where the statuses are from
-//! different moments. It always says something, and the order of the statuses does not matter.
+//! It knows only these statuses. It can be wrong where a node is wrong, or where the statuses are
+//! from different moments. It always says something, and the order of the statuses does not matter.
 
 mod discovery;
 mod disks;
@@ -21,7 +22,8 @@ use crate::types::{Index, NodeId, RaftRole, Standing, Status, Term};
 pub use finding::Finding;
 use scene::{Scene, Share, has_links, takes_part};
 
-/// What the statuses show. The text form is one line: the leader or `no leader`, then every problem.
+/// What the statuses show. The text form is one line: the leader or `no leader`, then every
+/// problem.
 #[doc(alias = "troubleshooting")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -30,11 +32,12 @@ pub struct Explanation {
     pub findings: Vec<Finding>,
 }
 
-/// Time without an answer after which a connected follower is reported. Far longer than a heartbeat interval.
+/// Time without an answer after which a connected follower is reported. Far longer than a heartbeat
+/// interval.
 const LONG: Duration = Duration::from_secs(10);
 
-/// Explains why a cluster has no leader or makes no progress, or says that nothing is wrong. One status is
-/// enough; those of more nodes give a better answer.
+/// Explains why a cluster has no leader or makes no progress, or says that nothing is wrong. One
+/// status is enough; those of more nodes give a better answer.
 ///
 /// If there are several statuses of the same incarnation of a node, the latest counts.
 pub fn explain(statuses: &[Status]) -> Explanation {
@@ -61,7 +64,8 @@ pub fn explain(statuses: &[Status]) -> Explanation {
     standings(&scene, &mut findings);
     for view in &scene.views {
         // A status has room for one trouble, which may hide that of the disk.
-        let of_disk = view.latencies.slow.trouble().filter(|trouble| view.trouble.as_ref() != Some(trouble));
+        let of_disk =
+            view.latencies.slow.trouble().filter(|trouble| view.trouble.as_ref() != Some(trouble));
         for trouble in view.trouble.clone().into_iter().chain(of_disk) {
             findings.push(Finding::Trouble { node: view.node_id.clone(), trouble });
         }
@@ -70,7 +74,8 @@ pub fn explain(statuses: &[Status]) -> Explanation {
     discovery::obstacles(&scene, &mut findings);
     logs(&scene, leader, &mut findings);
     let mut quota = quota::nearness(&scene);
-    findings.extend(quota.take_if(|(percent, _)| *percent >= quota::FULL).map(|(_, finding)| finding));
+    findings
+        .extend(quota.take_if(|(percent, _)| *percent >= quota::FULL).map(|(_, finding)| finding));
     if let (Some((leader, _)), 0, 1) = (leader, whole, findings.len()) {
         let says = match scene.view(leader) {
             Some(_) => Vec::new(),
@@ -86,7 +91,8 @@ pub fn explain(statuses: &[Status]) -> Explanation {
 pub(crate) fn describe_majority_on_machine(status: &Status) -> Option<alloc::string::String> {
     let (scene, mut findings) = Scene::of(core::slice::from_ref(status))?;
     discovery::voters(&scene, &mut findings);
-    let finding = findings.iter().find(|finding| matches!(finding, Finding::MajorityOnMachine { .. }))?;
+    let finding =
+        findings.iter().find(|finding| matches!(finding, Finding::MajorityOnMachine { .. }))?;
     Some(alloc::format!("{finding}"))
 }
 
@@ -115,8 +121,10 @@ fn find_leader<'s>(scene: &Scene<'s>, findings: &mut Vec<Finding>) -> Option<(&'
         Some((view.term, leader))
     });
     // If two nodes lead in one term, which is a bug, the first by id counts.
-    let best = own.chain(told).max_by(|one, other| one.0.cmp(&other.0).then_with(|| other.1.cmp(one.1)));
-    let beyond = |term: Term| scene.share(|member| member.view.is_some_and(|view| view.term > term));
+    let best =
+        own.chain(told).max_by(|one, other| one.0.cmp(&other.0).then_with(|| other.1.cmp(one.1)));
+    let beyond =
+        |term: Term| scene.share(|member| member.view.is_some_and(|view| view.term > term));
     best.filter(|(term, _)| !beyond(*term).is_majority()).map(|(term, leader)| (leader, term))
 }
 
@@ -128,7 +136,8 @@ fn leads(view: &Status) -> bool {
 fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     let mut states: SmallMap<Index, SmallMap<u128, Vec<NodeId>>> = SmallMap::new();
     // A status from a flight recording has no hash.
-    for view in scene.views.iter().filter(|view| view.cluster_id.is_some() && view.state_hash != 0) {
+    for view in scene.views.iter().filter(|view| view.cluster_id.is_some() && view.state_hash != 0)
+    {
         let same = states.entry(view.last_applied).or_default().entry(view.state_hash).or_default();
         same.push(view.node_id.clone());
     }
@@ -143,7 +152,8 @@ fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 fn led(scene: &Scene<'_>, leader: &NodeId, term: Term, findings: &mut Vec<Finding>) {
     let latest = scene.views.iter().map(|view| view.term).max().unwrap_or(term);
     former(scene, Some((leader, term)), latest, findings);
-    let lost = scene.views.iter().filter(|view| takes_part(view) && view.leader.is_none() && !leads(view));
+    let lost =
+        scene.views.iter().filter(|view| takes_part(view) && view.leader.is_none() && !leads(view));
     let nodes: Vec<NodeId> = lost.map(|view| view.node_id.clone()).collect();
     if !nodes.is_empty() {
         findings.push(Finding::Leaderless { nodes });
@@ -219,7 +229,12 @@ fn alone(scene: &Scene<'_>, view: &Status, findings: &mut Vec<Finding>) {
 }
 
 /// Reports leaders of earlier terms, and their followers.
-fn former(scene: &Scene<'_>, now: Option<(&NodeId, Term)>, latest: Term, findings: &mut Vec<Finding>) {
+fn former(
+    scene: &Scene<'_>,
+    now: Option<(&NodeId, Term)>,
+    latest: Term,
+    findings: &mut Vec<Finding>,
+) {
     for view in scene.views.iter().filter(|view| takes_part(view)) {
         let (node, term) = (view.node_id.clone(), view.term);
         if leads(view) {
@@ -243,13 +258,23 @@ fn stand(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
         for view in scene.views.iter().filter(|view| takes_part(view) && view.role == asks) {
             terms.entry(view.term).or_default().push(view.node_id.clone());
         }
-        findings.extend(terms.into_iter().map(|(term, nodes)| Finding::Stand { nodes, role: asks, term }));
+        findings.extend(terms.into_iter().map(|(term, nodes)| Finding::Stand {
+            nodes,
+            role: asks,
+            term,
+        }));
     }
 }
 
 fn reach(scene: &Scene<'_>, view: &Status) -> Finding {
     let Share { counted: reached, members, needed, .. } = scene.reach(view);
-    Finding::Reach { node: view.node_id.clone(), reached, members, needed, absent: scene.out_of_reach(view) }
+    Finding::Reach {
+        node: view.node_id.clone(),
+        reached,
+        members,
+        needed,
+        absent: scene.out_of_reach(view),
+    }
 }
 
 fn no_majority(scene: &Scene<'_>, up: &Share) -> Finding {
@@ -271,17 +296,22 @@ fn links(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
             _ => None,
         })
         .collect();
-    let founds_alone = scene.views.len() == 1 && matches!(scene.views[0].standing, Standing::Founding(_));
+    let founds_alone =
+        scene.views.len() == 1 && matches!(scene.views[0].standing, Standing::Founding(_));
     if founds_alone {
         return;
     }
     let mut one_way = Vec::new();
     for member in &scene.members {
         let mut by = Vec::new();
-        for view in scene.views.iter().filter(|view| has_links(view) && view.node_id != *member.id) {
-            let Some(seen) = scene::member(view, member.id).filter(|seen| !seen.linked) else { continue };
+        for view in scene.views.iter().filter(|view| has_links(view) && view.node_id != *member.id)
+        {
+            let Some(seen) = scene::member(view, member.id).filter(|seen| !seen.linked) else {
+                continue;
+            };
             let trouble = seen.trouble.clone().unwrap_or_else(|| scene::NOT_YET.into());
-            let hears = |other: &&Status| takes_part(other) && scene::is_connected_to(other, &view.node_id);
+            let hears =
+                |other: &&Status| takes_part(other) && scene::is_connected_to(other, &view.node_id);
             if member.view.filter(hears).is_some() {
                 let (deaf, unheard) = (view.node_id.clone(), member.id.clone());
                 one_way.push(Finding::OneWay { deaf, unheard, trouble });
@@ -296,7 +326,8 @@ fn links(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     findings.append(&mut one_way);
 }
 
-/// Reports nodes that are not running as admitted members, and members without an admitted incarnation.
+/// Reports nodes that are not running as admitted members, and members without an admitted
+/// incarnation.
 fn standings(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for view in &scene.views {
         match &view.standing {
@@ -321,9 +352,11 @@ fn standings(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
                 view.standing,
                 Standing::Learner | Standing::Observer | Standing::Removed(_)
             ) => {}
-            None if scene.founded && !scene.members.is_empty() => findings.push(Finding::Stranger { node }),
-            // The corrupted file may be the one that holds the incarnation, so this counts for running nodes
-            // only.
+            None if scene.founded && !scene.members.is_empty() => {
+                findings.push(Finding::Stranger { node })
+            }
+            // The corrupted file may be the one that holds the incarnation, so this counts for
+            // running nodes only.
             Some(Some(seat)) if seat != view.incarnation && takes_part(view) => {
                 findings.push(Finding::AnotherLife { node, incarnation: view.incarnation, seat });
             }
@@ -363,7 +396,8 @@ fn logs(scene: &Scene<'_>, leader: Option<(&NodeId, Term)>, findings: &mut Vec<F
         }
     }
     if let Some(leader) = leader.filter(|leader| leader.commit_index < leader.last_index) {
-        let (node, committed, last) = (leader.node_id.clone(), leader.commit_index, leader.last_index);
+        let (node, committed, last) =
+            (leader.node_id.clone(), leader.commit_index, leader.last_index);
         findings.push(Finding::Uncommitted { leader: node, committed, last });
     }
 }

@@ -1,11 +1,12 @@
 //! Identity of a peer, as its certificate names it.
 //!
-//! [`of_certificate`] implements the whole rule as a pure function. It does not check whether the certificate
-//! is *valid* (chain, dates, key): TLS does.
+//! [`of_certificate`] implements the whole rule as a pure function. It does not check whether the
+//! certificate is *valid* (chain, dates, key): TLS does.
 //!
-//! The common name counts only without alternative names. CAs check those, so otherwise one certificate could
-//! stand for two nodes. It still counts then, since `openssl req -subj` makes such certificates. `x509-cert`
-//! reads them, because it needs no `std` and lists all names, whereas `webpki` only checks a given one.
+//! The common name counts only without alternative names. CAs check those, so otherwise one
+//! certificate could stand for two nodes. It still counts then, since `openssl req -subj` makes
+//! such certificates. `x509-cert` reads them, because it needs no `std` and lists all names,
+//! whereas `webpki` only checks a given one.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -24,8 +25,8 @@ use x509_cert::{Certificate, TbsCertificate};
 
 use crate::types::NodeId;
 
-/// Largest certificate that is parsed, in bytes: 16 KiB. A certificate for a node usually has less than 1
-/// KiB.
+/// Largest certificate that is parsed, in bytes: 16 KiB. A certificate for a node usually has less
+/// than 1 KiB.
 pub const MAX_CERTIFICATE: usize = 16 << 10;
 
 /// Prefix of the URI that names a node or client. The name follows.
@@ -44,7 +45,8 @@ pub enum Identity {
 }
 
 impl Identity {
-    /// Creates the identity of a client. Returns `None` if the name is not 1 to 63 of `A-Z a-z 0-9 _ . -`.
+    /// Creates the identity of a client. Returns `None` if the name is not 1 to 63 of
+    /// `A-Z a-z 0-9 _ . -`.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -81,11 +83,11 @@ impl fmt::Debug for Identity {
     }
 }
 
-/// Returns the node or client that a certificate (X.509, DER) names. An ambiguous or invalid name is an
-/// error, even if another field of the certificate has a valid one.
+/// Returns the node or client that a certificate (X.509, DER) names. An ambiguous or invalid name
+/// is an error, even if another field of the certificate has a valid one.
 ///
-/// A URI is *ours* if it begins with `spiffe://diskeyval` as scheme and host, in upper or lower case.
-/// "Nobody" in the table is an [`IdentityError`].
+/// A URI is *ours* if it begins with `spiffe://diskeyval` as scheme and host, in upper or lower
+/// case. "Nobody" in the table is an [`IdentityError`].
 ///
 /// | The certificate has | It names |
 /// |---|---|
@@ -105,8 +107,8 @@ impl fmt::Debug for Identity {
 /// | the extension twice, a name in it of a type that cannot be read, bytes after the certificate, bytes that are no certificate | nobody: unreadable |
 /// | more than 16 KiB | nobody: too large |
 ///
-/// Only a URI can name a client. Give each cluster its own CA: name constraints on DNS names restrict neither
-/// a URI nor a CN.
+/// Only a URI can name a client. Give each cluster its own CA: name constraints on DNS names
+/// restrict neither a URI nor a CN.
 ///
 /// # Errors
 /// [`IdentityError`], which says what was found and how to correct the certificate.
@@ -114,8 +116,8 @@ pub fn of_certificate(der: &[u8]) -> Result<Identity, IdentityError> {
     if der.len() > MAX_CERTIFICATE {
         return Err(IdentityError::TooLarge { size: der.len(), limit: MAX_CERTIFICATE });
     }
-    let certificate =
-        Certificate::from_der(der).map_err(|_| IdentityError::Unreadable { what: "the certificate" })?;
+    let certificate = Certificate::from_der(der)
+        .map_err(|_| IdentityError::Unreadable { what: "the certificate" })?;
     let certificate = certificate.tbs_certificate();
     match alternative_names(certificate)? {
         Some(names) => by_alternative_names(&names),
@@ -123,15 +125,20 @@ pub fn of_certificate(der: &[u8]) -> Result<Identity, IdentityError> {
     }
 }
 
-fn alternative_names(certificate: &TbsCertificate) -> Result<Option<Vec<GeneralName>>, IdentityError> {
+fn alternative_names(
+    certificate: &TbsCertificate,
+) -> Result<Option<Vec<GeneralName>>, IdentityError> {
     let unreadable = IdentityError::Unreadable { what: "its subject alternative names" };
-    let mut found = certificate.extensions().into_iter().flatten().filter(|e| e.extn_id == SUBJECT_ALT_NAME);
+    let mut found =
+        certificate.extensions().into_iter().flatten().filter(|e| e.extn_id == SUBJECT_ALT_NAME);
     match (found.next(), found.next()) {
         (None, _) => Ok(None),
-        (Some(extension), None) => match SubjectAltName::from_der(extension.extn_value.as_bytes()) {
-            Ok(SubjectAltName(names)) => Ok(Some(names)),
-            Err(_) => Err(unreadable),
-        },
+        (Some(extension), None) => {
+            match SubjectAltName::from_der(extension.extn_value.as_bytes()) {
+                Ok(SubjectAltName(names)) => Ok(Some(names)),
+                Err(_) => Err(unreadable),
+            }
+        }
         (Some(_), Some(_)) => Err(unreadable),
     }
 }
@@ -202,7 +209,12 @@ fn the_only<'a>(
     let Some(first) = names.next() else { return Ok(None) };
     let Some(second) = names.next() else { return Ok(Some(first)) };
     let cut = |name: &str| name.chars().take(80).collect();
-    Err(IdentityError::Ambiguous { place, first: cut(first), second: cut(second), more: names.count() })
+    Err(IdentityError::Ambiguous {
+        place,
+        first: cut(first),
+        second: cut(second),
+        more: names.count(),
+    })
 }
 
 /// Reason why a certificate has no valid identity, or the wrong kind.
@@ -246,7 +258,8 @@ pub enum IdentityError {
         /// The invalid name, cut to 80 characters.
         found: String,
     },
-    /// The certificate names a client where a node is required. [`of_certificate`] never returns this error.
+    /// The certificate names a client where a node is required. [`of_certificate`] never returns
+    /// this error.
     NotANode {
         /// Name of the client.
         client: String,
@@ -258,31 +271,37 @@ impl fmt::Display for IdentityError {
         const REMEDY: &str = "issue one with exactly one URI SAN `spiffe://diskeyval/<node id>`";
         match self {
             IdentityError::NoCertificate => f.write_str(
-                "no certificate was presented: give the other end a certificate and a key of the cluster's \
-                 CA",
+                "no certificate was presented: give the other end a certificate and a key of the \
+                 cluster's CA",
             ),
             IdentityError::TooLarge { size, limit } => {
                 write!(
                     f,
-                    "the certificate has {size} bytes, and the limit is {limit}: {REMEDY} and less beside"
+                    "the certificate has {size} bytes, and the limit is {limit}: {REMEDY} and \
+                     less beside"
                 )
             }
-            IdentityError::Unreadable { what } => write!(f, "{what} cannot be understood: {REMEDY}"),
+            IdentityError::Unreadable { what } => {
+                write!(f, "{what} cannot be understood: {REMEDY}")
+            }
             IdentityError::Nameless { alternatives: true } => write!(
                 f,
-                "the certificate names nobody: it has subject alternative names, but among them neither \
-                 `spiffe://diskeyval/<node id>` nor a DNS name (and where there are any, the CN is not \
-                 asked): {REMEDY}"
+                "the certificate names nobody: it has subject alternative names, but among them \
+                 neither `spiffe://diskeyval/<node id>` nor a DNS name (and where there are any, \
+                 the CN is not asked): {REMEDY}"
             ),
             IdentityError::Nameless { alternatives: false } => {
                 write!(
                     f,
-                    "the certificate names nobody: it has neither subject alternative names nor a CN: \
-                     {REMEDY}"
+                    "the certificate names nobody: it has neither subject alternative names nor a \
+                     CN: {REMEDY}"
                 )
             }
             IdentityError::Ambiguous { place, first, second, more } => {
-                write!(f, "the certificate names several, by its {place}: {first:?} and {second:?}")?;
+                write!(
+                    f,
+                    "the certificate names several, by its {place}: {first:?} and {second:?}"
+                )?;
                 if *more > 0 {
                     write!(f, " and {more} more")?;
                 }
@@ -290,8 +309,8 @@ impl fmt::Display for IdentityError {
             }
             IdentityError::NotAName { place, found } => write!(
                 f,
-                "the {place} of the certificate is {found:?}, which names nobody (a node id is 1 to 63 of \
-                 A-Z a-z 0-9 _ . - and not the reserved word `client`): {REMEDY}"
+                "the {place} of the certificate is {found:?}, which names nobody (a node id is 1 \
+                 to 63 of A-Z a-z 0-9 _ . - and not the reserved word `client`): {REMEDY}"
             ),
             IdentityError::NotANode { client } => write!(
                 f,

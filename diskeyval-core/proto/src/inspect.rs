@@ -1,8 +1,9 @@
-//! Read access for the simulator and its checkers: the state of nodes, and the messages between them. It
-//! changes nothing. Needs the feature `inspect`.
+//! Read access for the simulator and its checkers: the state of nodes, and the messages between
+//! them. It changes nothing. Needs the feature `inspect`.
 //!
-//! [`forge`] creates messages that no honest node sends, for Byzantine peers in the simulator. For fuzzers,
-//! [`decode`] contains every decoder of external bytes, and [`state`] the replicated state alone.
+//! [`forge`] creates messages that no honest node sends, for Byzantine peers in the simulator. For
+//! fuzzers, [`decode`] contains every decoder of external bytes, and [`state`] the replicated state
+//! alone.
 
 pub mod decode;
 pub mod forge;
@@ -19,8 +20,8 @@ use crate::config::MAX_FRAME;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{ClientMessage, Failure, Frame, FrameDecoder, Service};
 use crate::types::{
-    Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, NodeId, Payload,
-    RaftRole, Seat, Term, Write,
+    Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, NodeId,
+    Payload, RaftRole, Seat, Term, Write,
 };
 
 /// The consensus state of a node. It is cheap to get after every turn.
@@ -77,8 +78,8 @@ pub struct Burden {
     pub unsent: usize,
     /// The most that was received on one connection without being a complete frame.
     pub unread: usize,
-    /// The number of connections without a completed handshake. The fields below are numbers as well,
-    /// unless stated otherwise.
+    /// The number of connections without a completed handshake. The fields below are numbers as
+    /// well, unless stated otherwise.
     pub strangers: usize,
     /// The largest number of connections from one node.
     pub by_one: usize,
@@ -195,9 +196,13 @@ impl Word {
             Frame::Raft(Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), _)) => {
                 heartbeat.round == 0
             }
-            Frame::Raft(Received::DurableMessage(DurableMessage::Confirmed { round, .. })) => *round == 0,
+            Frame::Raft(Received::DurableMessage(DurableMessage::Confirmed { round, .. })) => {
+                *round == 0
+            }
             Frame::Service(service, _) => service.is_routine(),
-            Frame::Goodbye { .. } | Frame::Removed { .. } | Frame::Raft(_) | Frame::Client(_) => false,
+            Frame::Goodbye { .. } | Frame::Removed { .. } | Frame::Raft(_) | Frame::Client(_) => {
+                false
+            }
         }
     }
 
@@ -206,7 +211,8 @@ impl Word {
         matches!(self.frame, Frame::Client(ClientMessage::Welcome { .. }))
     }
 
-    /// Returns `true` if a node refuses a client's write as overloaded. The wire has only the text of that.
+    /// Returns `true` if a node refuses a client's write as overloaded. The wire has only the text
+    /// of that.
     pub fn refuses_as_overloaded(&self) -> bool {
         matches!(
             &self.frame,
@@ -225,8 +231,12 @@ impl Word {
                     entries: entries.len() as u64,
                     commit: append.commit,
                 },
-                LeaderMessage::Commit { term, commit } => Claim::Commit { term: *term, commit: *commit },
-                LeaderMessage::Stored { term, index } => Claim::Stored { term: *term, index: *index },
+                LeaderMessage::Commit { term, commit } => {
+                    Claim::Commit { term: *term, commit: *commit }
+                }
+                LeaderMessage::Stored { term, index } => {
+                    Claim::Stored { term: *term, index: *index }
+                }
                 LeaderMessage::Heartbeat(heartbeat) => Claim::Heartbeat {
                     term: heartbeat.term,
                     commit: heartbeat.commit,
@@ -248,11 +258,15 @@ impl Word {
                     last: request.last,
                     handed_over: request.handed_over,
                 },
-                DurableMessage::VoteReply { term, pre, granted } => Claim::VoteReply { term, pre, granted },
+                DurableMessage::VoteReply { term, pre, granted } => {
+                    Claim::VoteReply { term, pre, granted }
+                }
                 DurableMessage::Appended { term, matched } => Claim::Appended { term, matched },
                 DurableMessage::Conflict { term, probed, .. } => Claim::Conflict { term, probed },
                 DurableMessage::Confirmed { term, round, .. } => Claim::Confirmed { term, round },
-                DurableMessage::Received { term, last, offset, .. } => Claim::Received { term, last, offset },
+                DurableMessage::Received { term, last, offset, .. } => {
+                    Claim::Received { term, last, offset }
+                }
             },
             Frame::Service(service, _) => match *service {
                 Service::Write { seq, attempt } => Claim::Write { seq, attempt },
@@ -314,7 +328,8 @@ pub type Seats = Vec<(NodeId, Option<Incarnation>)>;
 pub struct OfClient {
     /// The number of its process.
     pub key: u128,
-    /// Its session, the number of the write in it, and the low-water mark. `None`: it concerns the session itself.
+    /// Its session, the number of the write in it, and the low-water mark. `None`: it concerns the
+    /// session itself.
     pub number: Option<(LeaseId, u64, u64)>,
 }
 
@@ -392,9 +407,11 @@ impl Said {
                 outgoing: seats(&members.outgoing),
                 learners: seats(&members.learners),
             },
-            Payload::OpenSession(owner) => {
-                What::OpenSession { node: owner.node, incarnation: owner.incarnation, boot: owner.boot }
-            }
+            Payload::OpenSession(owner) => What::OpenSession {
+                node: owner.node,
+                incarnation: owner.incarnation,
+                boot: owner.boot,
+            },
             Payload::Write(Write { session, seq, floor, content: Content::Command(command) }) => {
                 What::Write { session, seq, floor, command }
             }
@@ -403,7 +420,14 @@ impl Said {
                     key: write.client.0,
                     number: write.number.map(|number| (number.session, number.seq, number.floor)),
                 });
-                What::Batch { session, seq, floor, time: operations.time, client, batch: operations.into() }
+                What::Batch {
+                    session,
+                    seq,
+                    floor,
+                    time: operations.time,
+                    client,
+                    batch: operations.into(),
+                }
             }
             Payload::Tick(time) => What::Tick(time),
         };

@@ -1,7 +1,9 @@
-//! What `diskeyval-host`, `diskeyval-redis` and the simulator need of the engine, and programs do not.
+//! What `diskeyval-host`, `diskeyval-redis` and the simulator need of the engine, and programs do
+//! not.
 //!
-//! `diskeyval-core` does not re-export this module, so anything here can change in any release. Private methods and fields of
-//! public types are reached through extension traits: a method with `#[doc(hidden)]` would be public in `diskeyval-core`, too.
+//! `diskeyval-core` does not re-export this module, so anything here can change in any release.
+//! Private methods and fields of public types are reached through extension traits: a method with
+//! `#[doc(hidden)]` would be public in `diskeyval-core`, too.
 
 mod access;
 #[cfg(any(test, feature = "inspect"))]
@@ -28,8 +30,9 @@ pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::View;
 pub use crate::kv::{
-    BYTES_FOLLOW_BACKUP, BackupPair, BackupPairs, BackupSummary, BackupVerifier, JournalPage, JournalScope,
-    Key, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage, is_lock_key, owned, pins_too_much,
+    BYTES_FOLLOW_BACKUP, BackupPair, BackupPairs, BackupSummary, BackupVerifier, JournalPage,
+    JournalScope, Key, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage, is_lock_key, owned,
+    pins_too_much,
 };
 pub use crate::mutants::{Mutant, mutate};
 pub use crate::offline::{Examination, examine};
@@ -40,14 +43,14 @@ pub use crate::store::{ReadFiles, Remark};
 pub use crate::tls::provider;
 pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::{
-    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts, Kept,
-    Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, RangeLookup, RangeQuery, TTLS,
-    Tally, appended_from, appended_key, compact, counter, key_in_queue, millis, prefix_of_appended,
-    revision_ceiling, whole,
+    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts,
+    Kept, Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, RangeLookup,
+    RangeQuery, TTLS, Tally, appended_from, appended_key, compact, counter, key_in_queue, millis,
+    prefix_of_appended, revision_ceiling, whole,
 };
 use crate::types::{
-    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,
-    LeaseAction, LeaseId, Op, Placeholder, Position, Refusal, Status, Update, Versioned,
+    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes,
+    KeyRange, LeaseAction, LeaseId, Op, Placeholder, Position, Refusal, Status, Update, Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -81,7 +84,8 @@ pub fn has_no_limit(scan: &crate::Scan) -> bool {
     !scan.count_only && scan.limit >= crate::Scan::from(KeyRange::all()).limit
 }
 
-/// Defines a trait, and implements it for one type. In a body, the name of a method means the private method of that type.
+/// Defines a trait, and implements it for one type. In a body, the name of a method means the
+/// private method of that type.
 macro_rules! extend {
     ($trait:ident for $type:ty { $(fn $name:ident$(<$life:lifetime>)?($($inputs:tt)*) $(-> $output:ty)? $body:block)* }) => {
         pub trait $trait {

@@ -42,8 +42,8 @@ mod transport;
 mod turn;
 mod types;
 
-/// Examines a node's directory without running the node: what its files contain, whether they are valid, and
-/// which state a new cluster could start from.
+/// Examines a node's directory without running the node: what its files contain, whether they are
+/// valid, and which state a new cluster could start from.
 pub mod storage {
     pub use crate::offline::{Description, NoRecovery, Recoverer, describe};
 }
@@ -56,18 +56,18 @@ pub use config::{
 pub use engine::Engine;
 pub use explain::{Explanation, Finding, explain};
 pub use io::{
-    Answer, Change, DiskDone, DiskError, DiskOp, Effect, Event, Input, Origin, Read, Recovery, Request,
-    Watched,
+    Answer, Change, DiskDone, DiskError, DiskOp, Effect, Event, Input, Origin, Read, Recovery,
+    Request, Watched,
 };
 pub use kv::{Backup, BackupReader, BackupStream, BadBackup, Page, Scan, View};
 pub use prng::Seed;
 pub use store::{Record, gate};
 pub use turn::{Effects, Turn};
 pub use types::{
-    Address, BadPosition, Batch, BatchResult, Cause, CertificateStatus, Certificates, CloseReason, ClusterId,
-    Command, ConfigError, ConnId, Damage, Deadline, DialError, DialId, DiscoveryStatus, Doubt, EntryId,
-    Error, Expect, Expiry, Fault, FileName, Hindrance, Incarnation, Index, Instant, IntoBytes, KeyRange,
-    LeaseId, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage,
-    Metrics, NodeId, Obstacle, Op, OpId, OpResult, Outcome, Position, RaftRole, Refusal, Standing, Status,
-    StorageFault, Term, Ticket, Timer, Update, Versioned,
+    Address, BadPosition, Batch, BatchResult, Cause, CertificateStatus, Certificates, CloseReason,
+    ClusterId, Command, ConfigError, ConnId, Damage, Deadline, DialError, DialId, DiscoveryStatus,
+    Doubt, EntryId, Error, Expect, Expiry, Fault, FileName, Hindrance, Incarnation, Index, Instant,
+    IntoBytes, KeyRange, LeaseId, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole,
+    MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Outcome, Position,
+    RaftRole, Refusal, Standing, Status, StorageFault, Term, Ticket, Timer, Update, Versioned,
 };

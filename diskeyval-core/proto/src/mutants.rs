@@ -1,13 +1,13 @@
-//! Deliberate bugs with names. They measure the tests: a test that is worth something detects some of these
-//! mutants.
+//! Deliberate bugs with names. They measure the tests: a test that is worth something detects some
+//! of these mutants.
 //!
-//! Each one is a bug that similar systems had, or a variant of one. At most one mutant is active, for the
-//! whole process. Each mutant is a statement of its own, so a reader can skip it: deleting that statement
-//! leaves the correct code. The statement has one of two forms:
+//! Each one is a bug that similar systems had, or a variant of one. At most one mutant is active,
+//! for the whole process. Each mutant is a statement of its own, so a reader can skip it: deleting
+//! that statement leaves the correct code. The statement has one of two forms:
 //!
 //! - `mutate!(value, Name => wrong)` replaces the value that the correct rule has just computed.
-//! - `if … && is(Mutant::Name) { … }` does something wrong, or leaves early. `is` comes after all other
-//!   conditions, so that a hit means that the mutant has made a difference.
+//! - `if … && is(Mutant::Name) { … }` does something wrong, or leaves early. `is` comes after all
+//!   other conditions, so that a hit means that the mutant has made a difference.
 //!
 //! Without the feature `mutants`, `is` is a constant and the compiler removes the wrong code.
 
@@ -52,8 +52,8 @@ macro_rules! mutants {
     };
 }
 
-/// The mutants that no simulated run can find, so that `sim mutants` leaves them out. Those of the gate for new levels belong here
-/// whenever the release before has every level.
+/// The mutants that no simulated run can find, so that `sim mutants` leaves them out. Those of the
+/// gate for new levels belong here whenever the release before has every level.
 #[cfg(feature = "mutants")]
 pub const WAITING: &[Mutant] = &[];
 
@@ -87,8 +87,8 @@ mutants! {
     JointAsksOneHalf, "joint-asks-one-half", "33", "During a change of voters, the incoming half decides alone.";
     EmptySeatCounts, "empty-seat-counts", "36a", "A node that waits for an empty seat counts as a voter.";
 
-    // Bootstrap and admission. Most of these need members that lose their data while a seat is empty or
-    // being filled.
+    // Bootstrap and admission. Most of these need members that lose their data while a seat is
+    // empty or being filled.
     FoundsWithoutAsking, "founds-without-asking", "71", "A node bootstraps a cluster without waiting for the other initial members.";
     VotesByNameUnasked, "votes-by-name-unasked", "71", "A node votes and starts elections before it may take part in a bootstrap.";
     EmptyVoterAbstains, "empty-voter-abstains", "71", "An admitted node whose log is still empty votes for nobody.";
@@ -304,7 +304,8 @@ mutants! {
     CountsFromStampToStamp, "counts-from-stamp-to-stamp", "T3", "A leader loses the time that each of its entries takes to be applied.";
     TimeNotInSnapshot, "time-not-in-snapshot", "T3", "A node that installs a snapshot begins at time zero.";
 
-    // Links. Most of these need a Byzantine peer, too many connections, or a peer that does not read.
+    // Links. Most of these need a Byzantine peer, too many connections, or a peer that does not
+    // read.
     BelievesHello, "believes-hello", "78", "The node id comes from the hello, not from the certificate.";
     LeaderHearsGuests, "leader-hears-guests", "78", "A leader accepts messages from a non-member that claims to know newer members.";
     HeardBeforeHello, "heard-before-hello", "78", "Messages are accepted before the handshake is complete.";
@@ -531,7 +532,8 @@ pub(crate) fn is(mutant: Mutant) -> bool {
     armed
 }
 
-/// Replaces a value if one of the mutants is active. It is on a line of its own after the correct rule.
+/// Replaces a value if one of the mutants is active. It is on a line of its own after the correct
+/// rule.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! mutate {
@@ -541,7 +543,8 @@ macro_rules! mutate {
 }
 pub use mutate;
 
-/// Returns the correct value, or the wrong one if the mutant is active. It is a hit only if the two differ.
+/// Returns the correct value, or the wrong one if the mutant is active. It is a hit only if the two
+/// differ.
 #[inline]
 pub fn mutated<T: PartialEq>(right: T, mutant: Mutant, wrong: impl FnOnce() -> T) -> T {
     if !is_armed(mutant) {
@@ -576,8 +579,8 @@ pub(crate) const fn is_armed(_: Mutant) -> bool {
     false
 }
 
-/// Returns `true` if each append may carry only one entry. Some mutants cause no harm as long as the first
-/// entry of a leader is in the same batch as the entries before it.
+/// Returns `true` if each append may carry only one entry. Some mutants cause no harm as long as
+/// the first entry of a leader is in the same batch as the entries before it.
 #[inline]
 pub(crate) fn want_small_batches() -> bool {
     is_armed(Mutant::CommitsOlderTerms) || is_armed(Mutant::TruncatesOnOverlap)

@@ -1,5 +1,5 @@
-//! Describes and recovers a directory whose node does not run. Programs know this module as `storage`. A
-//! running node uses `store/`.
+//! Describes and recovers a directory whose node does not run. Programs know this module as
+//! `storage`. A running node uses `store/`.
 
 mod recover;
 
@@ -28,7 +28,8 @@ pub struct Description {
 pub struct Examination {
     /// What each file contains, in order.
     pub remarks: Vec<(FileName, Remark)>,
-    /// Why a node could not start from the files. [`StorageFault::Failed`] means that they could not be read.
+    /// Why a node could not start from the files. [`StorageFault::Failed`] means that they could
+    /// not be read.
     pub fault: Option<StorageFault>,
 }
 
@@ -36,8 +37,9 @@ pub struct Examination {
 pub fn describe(files: &[(FileName, Bytes)]) -> Description {
     let Examination { remarks, fault } = examine(&files);
     // Bytes in memory are the same at each reading, so no line fails.
-    let lines =
-        remarks.iter().flat_map(|(file, remark)| remark.lines(&files).flatten().map(|line| (*file, line)));
+    let lines = remarks
+        .iter()
+        .flat_map(|(file, remark)| remark.lines(&files).flatten().map(|line| (*file, line)));
     Description { lines: lines.collect(), fault }
 }
 

@@ -1,5 +1,5 @@
-//! Pseudo-random number generator, the only source of randomness in the core. The same seed gives the same
-//! sequence on every machine.
+//! Pseudo-random number generator, the only source of randomness in the core. The same seed gives
+//! the same sequence on every machine.
 //!
 //! It is xoshiro256++ by Blackman and Vigna (public domain), seeded through SplitMix64.
 
@@ -7,8 +7,8 @@ use core::time::Duration;
 
 /// Seed of all random numbers of an engine, among them incarnations and cluster ids.
 ///
-/// Adapters take a new one from the operating system at every start. **Never use a seed for two starts of
-/// real nodes.** A simulator derives it from its own seed.
+/// Adapters take a new one from the operating system at every start. **Never use a seed for two
+/// starts of real nodes.** A simulator derives it from its own seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seed(pub [u8; 32]);
 
@@ -50,7 +50,8 @@ impl Prng {
         Prng { fixed: self.fixed, ..Prng::new(Seed(seed)) }
     }
 
-    /// Makes each time and each choice lie at the same point of its range, in per mille. Ids stay random.
+    /// Makes each time and each choice lie at the same point of its range, in per mille. Ids stay
+    /// random.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn fix(&mut self, per_mille: u16) {
         self.fixed = Some(per_mille.min(999));
@@ -79,8 +80,8 @@ impl Prng {
         u128::from(self.next_u64()) << 64 | u128::from(self.next_u64())
     }
 
-    /// Returns a number from 0 to `bound` - 1. `bound` must not be 0. The bias is below 2^-32 for the bounds
-    /// used here.
+    /// Returns a number from 0 to `bound` - 1. `bound` must not be 0. The bias is below 2^-32 for
+    /// the bounds used here.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         if let Some(per_mille) = self.fixed {
             return bound.saturating_mul(u64::from(per_mille)) / 1000;

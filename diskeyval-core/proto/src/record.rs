@@ -1,12 +1,13 @@
-//! Recordings of a node. Recorders watch the inputs and effects of an engine, which knows nothing of them.
+//! Recordings of a node. Recorders watch the inputs and effects of an engine, which knows nothing
+//! of them.
 //!
 //! ```text
 //! turns ──▶ FlightRecorder ──▶ FlightRecording: what happened lately, without keys and values ──▶ diskeyval timeline
 //!       └─▶ FullRecorder ────▶ every input since the start ──▶ Replay: engine, rules, script ──▶ diskeyval replay
 //! ```
 //!
-//! Nothing here uses a file, a thread or a clock: `host` does that for the adapters. `docs/internals/formats.md` in the
-//! repository describes both formats.
+//! Nothing here uses a file, a thread or a clock: `host` does that for the adapters.
+//! `docs/internals/formats.md` in the repository describes both formats.
 
 mod digest;
 mod file;

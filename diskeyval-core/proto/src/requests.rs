@@ -1,8 +1,8 @@
 //! The requests of the embedding program that are not answered yet.
 //!
-//! A write gets its sequence number here and keeps it for every attempt, so that it is applied at most
-//! once. It is answered after this node has applied it, so a local read then returns it. It is reported as
-//! refused only if no attempt can still take effect.
+//! A write gets its sequence number here and keeps it for every attempt, so that it is applied at
+//! most once. It is answered after this node has applied it, so a local read then returns it. It is
+//! reported as refused only if no attempt can still take effect.
 
 mod admin;
 mod clients;
@@ -31,8 +31,8 @@ use crate::kv::{Decision, Machine};
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::WriteRejection;
 use crate::types::{
-    Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Metrics, NodeId, Owner, Refusal, SessionId,
-    Term, Write, WriteResult, earlier,
+    Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Metrics, NodeId, Owner, Refusal,
+    SessionId, Term, Write, WriteResult, earlier,
 };
 pub(crate) use admin::{AdminAction, AdminError, AdminRequests, check_voters};
 pub(crate) use kept_results::FOR_LEASES;
@@ -58,7 +58,8 @@ pub(crate) struct PendingRequests {
     /// Writes in the order of their numbers. The first one has the number `floor` and is pending.
     writes: VecDeque<Option<PendingWrite>>,
     floor: u64,
-    /// The numbers of the program's writes, from `floor` on, that have ended as unknown or were dropped.
+    /// The numbers of the program's writes, from `floor` on, that have ended as unknown or were
+    /// dropped.
     unsettled: BTreeSet<u64>,
     /// No write was sent with a low-water mark above both this and `floor`.
     highest_mark: u64,
@@ -133,13 +134,19 @@ impl Purpose {
     fn is_limited(&self) -> bool {
         match self {
             Purpose::Asked(_) => true,
-            Purpose::Lease(write) => matches!(**write, LeaseWrite::Grant { .. } | LeaseWrite::Enter(_)),
+            Purpose::Lease(write) => {
+                matches!(**write, LeaseWrite::Grant { .. } | LeaseWrite::Enter(_))
+            }
         }
     }
 }
 
 /// Returns the pending write with a number, among the writes from `floor` on.
-fn find(writes: &mut VecDeque<Option<PendingWrite>>, floor: u64, seq: u64) -> Option<&mut PendingWrite> {
+fn find(
+    writes: &mut VecDeque<Option<PendingWrite>>,
+    floor: u64,
+    seq: u64,
+) -> Option<&mut PendingWrite> {
     writes.get_mut(usize::try_from(seq.checked_sub(floor)?).ok()?)?.as_mut()
 }
 
@@ -148,7 +155,11 @@ impl PendingRequests {
         PendingRequests {
             window: SendWindow::new(&settings.limits, settings.election_timeout),
             is_replica: settings.discovery.is_some(),
-            ..PendingRequests::with(settings.limits.clone(), settings.heartbeat, settings.node_id.clone())
+            ..PendingRequests::with(
+                settings.limits.clone(),
+                settings.heartbeat,
+                settings.node_id.clone(),
+            )
         }
     }
 
@@ -235,7 +246,8 @@ impl PendingRequests {
 
     fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
         check_size(content, &self.limits)?;
-        // The window of sequence numbers also includes completed writes after the first pending one.
+        // The window of sequence numbers also includes completed writes after the first pending
+        // one.
         let is_full = self.pending_writes >= self.limits.max_writes;
         mutate!(is_full, PendingUnbounded => false);
         if is_full || self.writes.len() >= self.span {
@@ -265,8 +277,8 @@ impl PendingRequests {
         self.earliest = Some(self.earliest.map_or(deadline, |earliest| earliest.min(deadline)));
     }
 
-    /// Sets the leader that requests are sent to. Writes that were sent on the former route may or may not
-    /// take effect.
+    /// Sets the leader that requests are sent to. Writes that were sent on the former route may or
+    /// may not take effect.
     #[inline]
     pub(crate) fn set_route(&mut self, route: Option<Route>) {
         if self.route != route {
@@ -375,9 +387,14 @@ impl PendingRequests {
         }
     }
 
-    /// This attempt is in no log. Without a refusal, the write is sent again after a pause. Returns `false` if the write has
-    /// ended, or another attempt is under way.
-    pub(crate) fn refused_with(&mut self, seq: u64, attempt: u32, refusal: Option<Refusal>) -> bool {
+    /// This attempt is in no log. Without a refusal, the write is sent again after a pause. Returns
+    /// `false` if the write has ended, or another attempt is under way.
+    pub(crate) fn refused_with(
+        &mut self,
+        seq: u64,
+        attempt: u32,
+        refusal: Option<Refusal>,
+    ) -> bool {
         let is_current = self.is_current(seq, attempt);
         if is_current {
             self.reject_with(seq, refusal);
@@ -385,8 +402,8 @@ impl PendingRequests {
         is_current
     }
 
-    /// Returns whether a reply belongs to the current attempt, which is over then. If it belongs to an earlier one, the
-    /// current one may still take effect.
+    /// Returns whether a reply belongs to the current attempt, which is over then. If it belongs to
+    /// an earlier one, the current one may still take effect.
     fn is_current(&mut self, seq: u64, attempt: u32) -> bool {
         match find(&mut self.writes, self.floor, seq) {
             Some(write) if write.sent && write.attempt == attempt => {
@@ -431,11 +448,13 @@ impl PendingRequests {
         self.reject_with(seq, refusal);
     }
 
-    /// This attempt is in no log. The write ends with the refusal. Without one, it is sent again after a
-    /// pause, and also if an earlier attempt may take effect and the reason concerns all writes.
+    /// This attempt is in no log. The write ends with the refusal. Without one, it is sent again
+    /// after a pause, and also if an earlier attempt may take effect and the reason concerns all
+    /// writes.
     fn reject_with(&mut self, seq: u64, refusal: Option<Refusal>) {
         let Some(write) = find(&mut self.writes, self.floor, seq) else { return };
-        let is_refused_alone = write.in_doubt && refusal.as_ref().is_some_and(Refusal::concerns_one_write);
+        let is_refused_alone =
+            write.in_doubt && refusal.as_ref().is_some_and(Refusal::concerns_one_write);
         mutate!(is_refused_alone, RefusedRetryWaits => false);
         let error = match refusal {
             Some(full @ Refusal::LogFull { .. })
@@ -445,13 +464,16 @@ impl PendingRequests {
                 return self.wait_for_room(seq, &full);
             }
             Some(refusal) if !write.in_doubt => Error::Refused(refusal),
-            // It must not wait while later writes are taken: they would run out of sequence numbers.
+            // It must not wait while later writes are taken: they would run out of sequence
+            // numbers.
             Some(refusal) if write.is_abandoned() || is_refused_alone => {
                 Error::Unknown(Doubt::RetryRefused { why: refusal.to_string() })
             }
             refusal => {
                 self.to_send.insert(seq, write);
-                refusal.into_iter().for_each(|refusal| self.refuse_writes_after(seq, &refusal, |_| true));
+                refusal
+                    .into_iter()
+                    .for_each(|refusal| self.refuse_writes_after(seq, &refusal, |_| true));
                 return self.pause();
             }
         };
@@ -466,7 +488,8 @@ impl PendingRequests {
         self.resume();
     }
 
-    /// The first entry of the leader's term was applied. The leader now takes what it has rejected before.
+    /// The first entry of the leader's term was applied. The leader now takes what it has rejected
+    /// before.
     pub(crate) fn leader_is_established(&mut self) {
         self.to_send.shorten_pause(self.now);
         self.resume();
@@ -480,8 +503,8 @@ impl PendingRequests {
         }
     }
 
-    /// The state was replaced by a snapshot. It contains the results of writes in our session that were
-    /// applied; the others are still pending.
+    /// The state was replaced by a snapshot. It contains the results of writes in our session that
+    /// were applied; the others are still pending.
     pub(crate) fn absorbed(&mut self, kv: &Machine, own: &Owner) {
         let sessions = kv.sessions();
         match self.session {
@@ -498,10 +521,11 @@ impl PendingRequests {
                 }
             }
             Session::Open(_) => self.session_lost(),
-            // The snapshot may include the entry that opens our session. Requesting it again returns the
-            // same session.
+            // The snapshot may include the entry that opens our session. Requesting it again
+            // returns the same session.
             Session::Wanted { .. } => {
-                self.session = sessions.of(own).map_or(Session::Wanted { asked: false }, Session::Open);
+                self.session =
+                    sessions.of(own).map_or(Session::Wanted { asked: false }, Session::Open);
                 if let Session::Wanted { asked } = &mut self.session
                     && is(Mutant::AbsorbedOpeningForgotten)
                 {
@@ -549,13 +573,17 @@ impl PendingRequests {
 
     #[inline(always)]
     fn end_with_result(&mut self, seq: u64, result: WriteResult) {
-        let result =
-            if self.former.is_some() { self.without_former_session(seq, result) } else { Ok(result) };
+        let result = if self.former.is_some() {
+            self.without_former_session(seq, result)
+        } else {
+            Ok(result)
+        };
         self.end_write(seq, result);
     }
 
     fn end_write(&mut self, seq: u64, result: Result<WriteResult, Error>) {
-        let Some(place) = seq.checked_sub(self.floor).and_then(|place| usize::try_from(place).ok()) else {
+        let Some(place) = seq.checked_sub(self.floor).and_then(|place| usize::try_from(place).ok())
+        else {
             return;
         };
         let Some(slot) = self.writes.get_mut(place) else { return };
@@ -593,7 +621,12 @@ impl PendingRequests {
     }
 
     /// Passes on the result of a write.
-    fn report_end(&mut self, purpose: Purpose, content: &Content, result: Result<WriteResult, Error>) {
+    fn report_end(
+        &mut self,
+        purpose: Purpose,
+        content: &Content,
+        result: Result<WriteResult, Error>,
+    ) {
         let ticket = match purpose {
             Purpose::Asked(asker) => asker,
             Purpose::Lease(write) => return self.lease_write_ended(*write, result),
@@ -603,10 +636,12 @@ impl PendingRequests {
             Ok(Ok(result)) => match content {
                 Content::Batch(_) => Answer::Batched(Ok(result)),
                 // A client sends a command as a batch.
-                Content::Command(command) => Answer::Written(command.outcome(&result).ok_or_else(|| {
-                    let why = "the answer does not fit the write".into();
-                    Error::Unknown(Doubt::Deadline { why })
-                })),
+                Content::Command(command) => {
+                    Answer::Written(command.outcome(&result).ok_or_else(|| {
+                        let why = "the answer does not fit the write".into();
+                        Error::Unknown(Doubt::Deadline { why })
+                    }))
+                }
             },
             Err(error) => match content {
                 Content::Command(_) => Answer::Written(Err(error)),
@@ -616,8 +651,8 @@ impl PendingRequests {
         self.answer(ticket, answer);
     }
 
-    /// Returns the number of a read-index request that has to be sent to the leader now, for all waiting
-    /// reads, and whether a lease is enough.
+    /// Returns the number of a read-index request that has to be sent to the leader now, for all
+    /// waiting reads, and whether a lease is enough.
     #[inline]
     pub(crate) fn take_read_index_request(&mut self) -> Option<(u64, bool)> {
         self.route.as_ref()?;
@@ -658,7 +693,12 @@ impl PendingRequests {
     }
 
     /// Refuses a request before anything is done for it.
-    pub(crate) fn refuse(&mut self, ticket: impl Into<Asker>, request: &Request, why: impl Into<Error>) {
+    pub(crate) fn refuse(
+        &mut self,
+        ticket: impl Into<Asker>,
+        request: &Request,
+        why: impl Into<Error>,
+    ) {
         if matches!(request, Request::Write(_) | Request::Batch(_)) {
             self.metrics.writes_refused += 1;
         }
@@ -686,7 +726,8 @@ mod tests {
 
     /// Returns the requests of a leader whose session is open.
     pub(super) fn requests() -> PendingRequests {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+        let settings =
+            Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
         let mut requests = PendingRequests::new(&settings);
         requests.set_route(Some(Route::Here(Term(1))));
         requests.want_session();
@@ -708,13 +749,17 @@ mod tests {
         requests.session_replaced();
         assert!(requests.take_session_request());
         requests.session_opened(Some(2));
-        assert_eq!(requests.next_to_send().map(|(write, _)| (write.session, write.seq)), Some((2, 1)));
+        assert_eq!(
+            requests.next_to_send().map(|(write, _)| (write.session, write.seq)),
+            Some((2, 1))
+        );
     }
 
     /// Without a leader, the numbers of expired writes must not accumulate.
     #[test]
     fn expired_writes_are_removed_without_a_leader() {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+        let settings =
+            Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
         let mut requests = PendingRequests::new(&settings);
         for number in 1..1000 {
             let now = Instant::ZERO + Duration::from_millis(number);

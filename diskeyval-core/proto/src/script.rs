@@ -1,8 +1,9 @@
 //! Conversation scripts: commands for a few nodes, and every message that they exchange.
 //!
-//! A script is a file below `tests/scripts/`: blocks of commands, `---`, and the resulting conversation.
-//! `UPDATE=1 cargo test-engine scripts_give` writes the conversations again; check the difference
-//! before you keep it. The commands are those of [`run_command`]; `tests/scripts.md` explains them.
+//! A script is a file below `tests/scripts/`: blocks of commands, `---`, and the resulting
+//! conversation. `UPDATE=1 cargo test-engine scripts_give` writes the conversations again; check
+//! the difference before you keep it. The commands are those of [`run_command`]; `tests/scripts.md`
+//! explains them.
 
 mod disk;
 mod print;
@@ -20,7 +21,8 @@ use crate::types::ChainLink;
 
 #[test]
 fn scripts_give_the_recorded_conversations() {
-    let root = engine_folder().join(std::env::var_os("SCRIPTS").unwrap_or_else(|| "tests/scripts".into()));
+    let root =
+        engine_folder().join(std::env::var_os("SCRIPTS").unwrap_or_else(|| "tests/scripts".into()));
     let update = std::env::var_os("UPDATE").is_some();
     arm();
     let mut files = Vec::new();
@@ -58,16 +60,19 @@ fn states_are_compared_by_their_hash_and_agree() {
     assert!(halts.is_empty(), "{halts:?}");
 }
 
-/// With the feature `mutants`, `ARMED=no-resync cargo test-engine --features mutants scripts_give` shows which scripts
-/// detect that mutant.
+/// With the feature `mutants`, `ARMED=no-resync cargo test-engine --features mutants scripts_give`
+/// shows which scripts detect that mutant.
 fn arm() {
     #[cfg(feature = "mutants")]
     if let Ok(name) = std::env::var("ARMED") {
-        crate::mutants::arm(Some(crate::mutants::Mutant::from_name(&name).expect("a mutant of this name")));
+        crate::mutants::arm(Some(
+            crate::mutants::Mutant::from_name(&name).expect("a mutant of this name"),
+        ));
     }
 }
 
-/// Returns the folder that has `src` and `tests`, also if the package in `unit-tests` has compiled this.
+/// Returns the folder that has `src` and `tests`, also if the package in `unit-tests` has compiled
+/// this.
 pub(crate) fn engine_folder() -> &'static Path {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
     package.parent().filter(|_| package.ends_with("unit-tests")).unwrap_or(package)
@@ -76,8 +81,11 @@ pub(crate) fn engine_folder() -> &'static Path {
 /// Finds the scripts in a folder, or takes a single script.
 fn collect(path: &Path, files: &mut Vec<PathBuf>) {
     if path.is_file() {
-        files
-            .extend(path.extension().is_some_and(|extension| extension == "txt").then(|| path.to_path_buf()));
+        files.extend(
+            path.extension()
+                .is_some_and(|extension| extension == "txt")
+                .then(|| path.to_path_buf()),
+        );
         return;
     }
     let mut entries: Vec<PathBuf> = std::fs::read_dir(path)
@@ -103,8 +111,9 @@ fn play(file: &Path, text: &str) -> String {
         for line in &commands {
             writeln!(out, "{line}").expect("a string takes it");
             if !line.starts_with('#') {
-                let ran =
-                    std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run_command(&mut world, line)));
+                let ran = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+                    run_command(&mut world, line)
+                }));
                 assert!(ran.is_ok(), "{}: at `{line}`, after:\n{out}", file.display());
             }
         }
@@ -128,8 +137,11 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         // Sets the initial members of one node. Before its start.
         ["members", node, rest @ ..] => world.set_members(node, rest),
         // Sets the leader priority of a node. Before its start.
-        ["priority", node, priority] => world.set_priority(node, priority.parse().expect("a priority")),
-        // Makes a node run a program that knows no later version of the protocol; `-` is the present one. Before its start.
+        ["priority", node, priority] => {
+            world.set_priority(node, priority.parse().expect("a priority"))
+        }
+        // Makes a node run a program that knows no later version of the protocol; `-` is the
+        // present one. Before its start.
         ["program", node, highest] => world.set_protocol(node, highest),
         // Creates a node that joins the cluster of these members. Before its start.
         ["joins", node, rest @ ..] => world.joins(node, rest),
@@ -181,7 +193,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         }
         ["advance", span] => world.advance(parse_span(span)),
         ["run"] => world.run(),
-        // Starts all nodes, and freezes all but this one. The next two commands play its peers and its timer.
+        // Starts all nodes, and freezes all but this one. The next two commands play its peers and
+        // its timer.
         ["alone", node] => world.alone(node),
         ["tell", peer, message @ ..] => world.tell(peer, message),
         ["time-out", node] => world.time_out(node),
@@ -197,8 +210,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         }
         ["delete", node, key] => world.write(node, world::delete(key)),
         ["cas", node, key, old, new] => world.write(node, world::compare_and_set(key, old, new)),
-        // Sends a batch: `a=1` sets, `a=1~5s` lets it expire, `a=1~#7` gives it the lease 7, `n+5` adds, `-b` deletes, `!c`
-        // checks that there is no `c`.
+        // Sends a batch: `a=1` sets, `a=1~5s` lets it expire, `a=1~#7` gives it the lease 7, `n+5`
+        // adds, `-b` deletes, `!c` checks that there is no `c`.
         ["batch", node, operations @ ..] => world.batch(node, operations),
         // Sets so many keys with this time to live, in one turn.
         ["expiring", node, count, ttl] => {
@@ -210,14 +223,21 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         }
         ["endlease", node, number] => world.end_lease(node, number.parse().expect("a number")),
         // Enters the queue of the lock `l` with a new lease, or leaves it.
-        ["lock", node, number, ttl] => world.lock(node, number.parse().expect("a number"), parse_span(ttl)),
+        ["lock", node, number, ttl] => {
+            world.lock(node, number.parse().expect("a number"), parse_span(ttl))
+        }
         ["unlock", node, number, token] => {
-            world.unlock(node, number.parse().expect("a number"), token.parse().expect("a revision"));
+            world.unlock(
+                node,
+                number.parse().expect("a number"),
+                token.parse().expect("a revision"),
+            );
         }
         ["spare", node, number] => world.spare(node, number.parse().expect("a number")),
         // Sends an update at a position of a chain. The first one expects its key to be absent.
         ["chain", node, chain, position, key, value] => {
-            let (chain, position) = (chain.parse().expect("a number"), position.parse().expect("a number"));
+            let (chain, position) =
+                (chain.parse().expect("a number"), position.parse().expect("a number"));
             world.chain(node, ChainLink { chain, position }, key, value);
         }
         // Prints how long a key still lives, as a node knows it.
@@ -232,7 +252,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["snapshot", node] => world.snapshot(node),
         // Requests a leadership transfer; `-` means the most up-to-date node.
         ["transfer", node, to] => world.transfer(node, to),
-        // Requests a membership change: `reconfigure n1 n2=n2:1`, `add n4`, `promote n4`, `remove n2`.
+        // Requests a membership change: `reconfigure n1 n2=n2:1`, `add n4`, `promote n4`,
+        // `remove n2`.
         ["change", node, what @ ..] => world.change(node, what),
         // Permits a new cluster. Nodes need that after `option bootstrap 0`.
         ["init", node] => world.init(node),
@@ -248,8 +269,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["membership", nodes @ ..] => world.each(nodes, World::membership),
         // Explains the status of these nodes.
         ["explain", nodes @ ..] => world.explain(nodes),
-        // Chooses the messages that are printed: all, or all except for heartbeats, hellos and pings (the
-        // default).
+        // Chooses the messages that are printed: all, or all except for heartbeats, hellos and
+        // pings (the default).
         ["show", "all"] => world.show_all(true),
         ["show", "some"] => world.show_all(false),
         other => panic!("no such command: {other:?}"),

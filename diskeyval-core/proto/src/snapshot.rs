@@ -1,11 +1,11 @@
-//! Snapshots of the state: written to the disk so that the log can be compacted, sent to lagging followers,
-//! and received from a leader.
+//! Snapshots of the state: written to the disk so that the log can be compacted, sent to lagging
+//! followers, and received from a leader.
 //!
-//! A received snapshot replaces state and log only after it is complete, verified and durable, and only if
-//! it is newer than what is committed here.
+//! A received snapshot replaces state and log only after it is complete, verified and durable, and
+//! only if it is newer than what is committed here.
 //!
-//! A transfer belongs to the term of its leader. For a former leader to finish it, every member would have to
-//! keep the log after that state.
+//! A transfer belongs to the term of its leader. For a former leader to finish it, every member
+//! would have to keep the log after that state.
 
 mod allowance;
 mod catch_up;
@@ -44,7 +44,8 @@ pub(crate) struct Snapshots {
     incoming: Option<Incoming>,
     /// A verified snapshot that is not durable yet.
     installing: Option<Snapshot>,
-    /// `installing` was sent to this observer by a member, so no leader waits for an acknowledgement.
+    /// `installing` was sent to this observer by a member, so no leader waits for an
+    /// acknowledgement.
     is_for_observer: bool,
 }
 
@@ -87,12 +88,14 @@ impl Snapshots {
         self.compaction.recall(raft, kv);
     }
 
-    /// Staggers the snapshots of the voters again, after an entry or a snapshot may have changed the members.
+    /// Staggers the snapshots of the voters again, after an entry or a snapshot may have changed
+    /// the members.
     pub(crate) fn on_members_applied(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
         self.compaction.stagger(own, raft, kv);
     }
 
-    /// Returns the total bytes of applied entries at which this voter's next staggered snapshot is due.
+    /// Returns the total bytes of applied entries at which this voter's next staggered snapshot is
+    /// due.
     pub(crate) fn staggered_at_bytes(&self) -> Option<u64> {
         self.compaction.turn_at
     }
@@ -102,8 +105,8 @@ impl Snapshots {
         if !self.frozen.has_lost_log {
             return None;
         }
-        let trouble = "writes have filled the log while a replica was copying the data, so the copy begins \
-                       again: lower the load, or raise `logBytes`";
+        let trouble = "writes have filled the log while a replica was copying the data, so the \
+                       copy begins again: lower the load, or raise `logBytes`";
         Some(trouble.into())
     }
 
@@ -129,16 +132,26 @@ impl Snapshots {
 
     /// Returns when the next step is due, or a request expires.
     pub(crate) fn deadline(&self, raft: &Raft) -> Option<Deadline> {
-        let work_at =
-            if self.has_work(raft) { Some(self.now) } else { self.transfers.allowance.deadline(self.now) };
+        let work_at = if self.has_work(raft) {
+            Some(self.now)
+        } else {
+            self.transfers.allowance.deadline(self.now)
+        };
         let next = work_at.into_iter().chain(self.compaction.paused_until()).min();
         let next = next.map(|at| Deadline { at, why: Timer::Snapshot });
-        let request = self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
+        let request =
+            self.compaction.request_deadline().map(|at| Deadline { at, why: Timer::Request });
         next.into_iter().chain(request).min()
     }
 
     /// Handles a request for a snapshot. Returns `false` if there is no state yet.
-    pub(crate) fn ask(&mut self, ticket: Asker, budget: Duration, raft: &Raft, kv: &Machine) -> bool {
+    pub(crate) fn ask(
+        &mut self,
+        ticket: Asker,
+        budget: Duration,
+        raft: &Raft,
+        kv: &Machine,
+    ) -> bool {
         let has_state = raft.log().has_state();
         if has_state {
             self.compaction.ask(ticket, kv.applied(), self.now + budget);
@@ -178,8 +191,8 @@ impl Snapshots {
         self.transfers.send(self.now, &mut self.frozen, raft, kv);
     }
 
-    /// Handles a message about a snapshot. Returns `true` if the state was replaced. An error means that
-    /// the sender of the last message violated the protocol. `has_observer_transfers` is as in
+    /// Handles a message about a snapshot. Returns `true` if the state was replaced. An error means
+    /// that the sender of the last message violated the protocol. `has_observer_transfers` is as in
     /// [`Snapshots::finish`].
     pub(crate) fn receive_message(
         &mut self,
@@ -193,11 +206,14 @@ impl Snapshots {
             SnapshotMessage::Received { from, transfer_id, last, offset } => {
                 self.transfers.on_acknowledgement(&from, transfer_id, last, offset, self.now, raft);
                 // If the only receiver has to begin again, it gets the current state.
-                self.frozen.drop_if_unusable(raft, has_observer_transfers || !self.transfers.is_empty());
+                self.frozen
+                    .drop_if_unusable(raft, has_observer_transfers || !self.transfers.is_empty());
                 Ok(false)
             }
             SnapshotMessage::Chunk { from, chunk } => {
-                let Some(snapshot) = incoming::receive_chunk(&mut self.incoming, &from, &chunk, raft)? else {
+                let Some(snapshot) =
+                    incoming::receive_chunk(&mut self.incoming, &from, &chunk, raft)?
+                else {
                     return Ok(false);
                 };
                 self.is_for_observer = false;
@@ -212,11 +228,13 @@ impl Snapshots {
     }
 
     fn is_installing_same_or_newer(&self, snapshot: &Snapshot) -> bool {
-        self.installing.as_ref().is_some_and(|installing| installing.last.index >= snapshot.last.index)
+        self.installing
+            .as_ref()
+            .is_some_and(|installing| installing.last.index >= snapshot.last.index)
     }
 
-    /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns
-    /// `true` if that has already replaced the state.
+    /// Installs the snapshot that an observer has got from a member, unless it has nothing new.
+    /// Returns `true` if that has already replaced the state.
     pub(crate) fn install_for_observer(
         &mut self,
         snapshot: Snapshot,
@@ -233,8 +251,8 @@ impl Snapshots {
         self.install(snapshot, raft, kv, requests)
     }
 
-    /// Installs a snapshot of a leader or of this node itself, once it is durable. Returns `true` if that
-    /// has already replaced the state.
+    /// Installs a snapshot of a leader or of this node itself, once it is durable. Returns `true`
+    /// if that has already replaced the state.
     pub(crate) fn install(
         &mut self,
         snapshot: Snapshot,
@@ -247,13 +265,14 @@ impl Snapshots {
         self.finish_install(raft, kv)
     }
 
-    /// Abandons the snapshot in progress if the disk had no room for it. Returns `true` in that case.
+    /// Abandons the snapshot in progress if the disk had no room for it. Returns `true` in that
+    /// case.
     pub(crate) fn abandon_if_no_room(&mut self, raft: &Raft) -> bool {
         self.compaction.abandon_if_no_room(self.now, raft)
     }
 
-    /// Starts a snapshot if one is due, writes the next part, and installs a durable snapshot from a
-    /// leader. Returns `true` if that has replaced the state.
+    /// Starts a snapshot if one is due, writes the next part, and installs a durable snapshot from
+    /// a leader. Returns `true` if that has replaced the state.
     pub(crate) fn write(
         &mut self,
         raft: &mut Raft,
@@ -279,8 +298,8 @@ impl Snapshots {
         self.finish_install(raft, kv)
     }
 
-    /// Compacts the log, and answers expired requests for snapshots. With `has_observer_transfers`, an
-    /// observer is receiving the frozen state.
+    /// Compacts the log, and answers expired requests for snapshots. With `has_observer_transfers`,
+    /// an observer is receiving the frozen state.
     pub(crate) fn finish(
         &mut self,
         has_observer_transfers: bool,
@@ -294,8 +313,13 @@ impl Snapshots {
             self.transfers.drop_outdated(&self.frozen, raft);
         }
         self.frozen.drop_if_unusable(raft, has_observer_transfers || !self.transfers.is_empty());
-        let up_to =
-            self.catch_ups.limit_for_followers(wanted, snapshot_cost, self.now, &self.transfers, raft);
+        let up_to = self.catch_ups.limit_for_followers(
+            wanted,
+            snapshot_cost,
+            self.now,
+            &self.transfers,
+            raft,
+        );
         let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);
         self.compaction.compact_log(up_to, raft);
         self.compaction.expire(self.now, requests);

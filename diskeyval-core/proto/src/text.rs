@@ -4,11 +4,12 @@ use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-/// Escapes bytes as text without line breaks and control characters. Different bytes give different text.
+/// Escapes bytes as text without line breaks and control characters. Different bytes give different
+/// text.
 ///
-/// UTF-8 text is unchanged, except for these: a backslash becomes `\\`; a line feed, carriage return and tab
-/// become `\n`, `\r` and `\t`; each byte of other control characters, of those that reorder text (such as
-/// U+202E), and of invalid UTF-8, becomes `\xNN`.
+/// UTF-8 text is unchanged, except for these: a backslash becomes `\\`; a line feed, carriage
+/// return and tab become `\n`, `\r` and `\t`; each byte of other control characters, of those that
+/// reorder text (such as U+202E), and of invalid UTF-8, becomes `\xNN`.
 pub fn escape(bytes: &[u8]) -> String {
     let mut shown = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
@@ -30,11 +31,11 @@ pub fn one_line(message: &str) -> String {
     shown
 }
 
-/// Returns bytes as a string for formats with escapes of their own, such as JSON. Different bytes give
-/// different strings.
+/// Returns bytes as a string for formats with escapes of their own, such as JSON. Different bytes
+/// give different strings.
 ///
-/// UTF-8 text is unchanged. Invalid UTF-8 is escaped like [`escape`] does, which always gives a `\x`. So text
-/// that contains `\x` is escaped as well: otherwise it could not be told apart.
+/// UTF-8 text is unchanged. Invalid UTF-8 is escaped like [`escape`] does, which always gives a
+/// `\x`. So text that contains `\x` is escaped as well: otherwise it could not be told apart.
 pub fn name(bytes: &[u8]) -> Cow<'_, str> {
     match str::from_utf8(bytes) {
         Ok(text) if !text.contains("\\x") => Cow::Borrowed(text),
@@ -71,14 +72,15 @@ fn digit(byte: u8) -> Option<u8> {
     char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
 }
 
-/// Returns `true` for a control character, and for a separator that some programs treat as a line break.
+/// Returns `true` for a control character, and for a separator that some programs treat as a line
+/// break.
 pub fn breaks_line(char: char) -> bool {
     char.is_control() || matches!(char, '\u{2028}' | '\u{2029}')
 }
 
-/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another
-/// order (an embedding, override or isolate). With such a character, one key can look like another. Marks
-/// such as U+200F are ordinary in Hebrew and Arabic, and act only as a letter does.
+/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in
+/// another order (an embedding, override or isolate). With such a character, one key can look like
+/// another. Marks such as U+200F are ordinary in Hebrew and Arabic, and act only as a letter does.
 pub(crate) fn needs_escape(char: char) -> bool {
     breaks_line(char) || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -147,7 +149,8 @@ mod tests {
         assert_eq!(named(r"\x41\q"), None);
     }
 
-    /// Tries all combinations of bytes that escapes could confuse, up to the length of the longest escape.
+    /// Tries all combinations of bytes that escapes could confuse, up to the length of the longest
+    /// escape.
     #[test]
     fn different_bytes_have_different_names_and_each_is_read_back() {
         let pieces: [&[u8]; 7] = [b"\\", b"x", b"f", b"n", b"\n", b"\xff", "ü".as_bytes()];
@@ -159,7 +162,8 @@ mod tests {
                 assert_eq!(named(&name).as_ref(), Some(bytes), "{name}");
                 assert_eq!(names.insert(name, bytes.clone()), None);
             }
-            all = all.iter().flat_map(|bytes| pieces.map(|piece| [bytes, piece].concat())).collect();
+            all =
+                all.iter().flat_map(|bytes| pieces.map(|piece| [bytes, piece].concat())).collect();
         }
     }
 }

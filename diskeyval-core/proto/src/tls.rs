@@ -1,16 +1,20 @@
-//! TLS configuration for adapters. They own sockets and sessions, and take the settings of both from here.
+//! TLS configuration for adapters. They own sockets and sessions, and take the settings of both
+//! from here.
 //!
 //! * TLS 1.3 only, with certificates on both sides.
-//! * A certificate must be signed by a CA in `ca`. Host names are not checked: [`of_certificate`] reads the
-//!   identity from the certificate, and the engine compares it with the node that it dialled.
+//! * A certificate must be signed by a CA in `ca`. Host names are not checked: [`of_certificate`]
+//!   reads the identity from the certificate, and the engine compares it with the node that it
+//!   dialled.
 //! * A server needs the certificate of a node. A client can also have that of a client.
-//! * Sessions are never resumed, there is no early data, and no key log: every connection is checked against
-//!   the present certificates.
-//! * To renew certificates, create a new [`Policy`], use it for new connections, close the connections that
-//!   it refuses ([`Policy::check_peer`]), and have the engine reconnect the others ([`Request::RenewLinks`]).
+//! * Sessions are never resumed, there is no early data, and no key log: every connection is
+//!   checked against the present certificates.
+//! * To renew certificates, create a new [`Policy`], use it for new connections, close the
+//!   connections that it refuses ([`Policy::check_peer`]), and have the engine reconnect the others
+//!   ([`Request::RenewLinks`]).
 //!
-//! A TLS 1.3 client finishes its handshake *before* the server has checked its certificate. A refusal may
-//! therefore appear as an error of the first read. Pass read errors to [`explain`], too.
+//! A TLS 1.3 client finishes its handshake *before* the server has checked its certificate. A
+//! refusal may therefore appear as an error of the first read. Pass read errors to [`explain`],
+//! too.
 //!
 //! [`Request::RenewLinks`]: crate::Request::RenewLinks
 
@@ -27,12 +31,14 @@ use rustls::client::{ClientConfig, Resumption, verify_server_cert_signed_by_trus
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{NoServerSessionStorage, ParsedCertificate, ServerConfig, WebPkiClientVerifier};
+use rustls::server::{
+    NoServerSessionStorage, ParsedCertificate, ServerConfig, WebPkiClientVerifier,
+};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NoKeyLog, OtherError,
-    PeerIncompatible, RootCertStore, SignatureScheme,
+    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NoKeyLog,
+    OtherError, PeerIncompatible, RootCertStore, SignatureScheme,
 };
 
 use crate::config::Tls;
@@ -55,16 +61,17 @@ use path::Search;
 pub use validity::ChainEnd;
 use validity::{CaDates, Parsed};
 
-/// ALPN protocol name, required on both sides, so that clients of other protocols are refused with a clear
-/// error. It does not change with the version of the protocol, which the hello messages negotiate.
+/// ALPN protocol name, required on both sides, so that clients of other protocols are refused with
+/// a clear error. It does not change with the version of the protocol, which the hello messages
+/// negotiate.
 pub const ALPN: &[u8] = b"diskeyval/1";
 
-/// Largest number of intermediate certificates that a peer may send. The cost of finding a path to a CA
-/// multiplies with each, and anybody who can connect can cause it.
+/// Largest number of intermediate certificates that a peer may send. The cost of finding a path to
+/// a CA multiplies with each, and anybody who can connect can cause it.
 pub const MAX_INTERMEDIATES: usize = 4;
 
-/// Returns the server name to dial with. TLS requires one, but it is neither sent nor checked. It is the same
-/// for all nodes, because a node id need not be a DNS name.
+/// Returns the server name to dial with. TLS requires one, but it is neither sent nor checked. It
+/// is the same for all nodes, because a node id need not be a DNS name.
 pub fn server_name() -> ServerName<'static> {
     ServerName::from(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
 }
@@ -72,12 +79,12 @@ pub fn server_name() -> ServerName<'static> {
 /// Returns the identity of the peer of a session, after the handshake. Call it before you report
 /// [`Input::Opened`](crate::Input::Opened) to the engine.
 ///
-/// It also checks [`ALPN`]: TLS refuses a peer that offers only other protocols, but not one that offers
-/// none.
+/// It also checks [`ALPN`]: TLS refuses a peer that offers only other protocols, but not one that
+/// offers none.
 ///
 /// # Errors
-/// [`Error::NoApplicationProtocol`] if [`ALPN`] was not negotiated; otherwise an error of [`of_certificate`]
-/// inside an error of rustls. [`explain`] turns both into text.
+/// [`Error::NoApplicationProtocol`] if [`ALPN`] was not negotiated; otherwise an error of
+/// [`of_certificate`] inside an error of rustls. [`explain`] turns both into text.
 pub fn peer_identity(session: &CommonState) -> Result<Identity, Error> {
     if session.alpn_protocol() != Some(ALPN) {
         return Err(Error::NoApplicationProtocol);
@@ -89,8 +96,8 @@ pub fn peer_identity(session: &CommonState) -> Result<Identity, Error> {
     }
 }
 
-/// TLS settings of a node or client. Created once from PEM text, it provides the configuration of every
-/// connection.
+/// TLS settings of a node or client. Created once from PEM text, it provides the configuration of
+/// every connection.
 #[derive(Clone)]
 pub struct Policy {
     own: Identity,
@@ -110,12 +117,12 @@ impl fmt::Debug for Policy {
 }
 
 impl Policy {
-    /// Creates a policy from certificate, private key and CA certificates, after the checks that peers will
-    /// make: the parts match each other, and the certificate names this node, is signed by a CA in `ca`, is
-    /// valid now, and is allowed for servers and clients.
+    /// Creates a policy from certificate, private key and CA certificates, after the checks that
+    /// peers will make: the parts match each other, and the certificate names this node, is signed
+    /// by a CA in `ca`, is valid now, and is allowed for servers and clients.
     ///
-    /// Uses the cryptography of the feature `aws-lc-rs` if it is enabled, otherwise that of `ring`. The
-    /// default provider of the process is neither used nor changed.
+    /// Uses the cryptography of the feature `aws-lc-rs` if it is enabled, otherwise that of `ring`.
+    /// The default provider of the process is neither used nor changed.
     ///
     /// # Errors
     /// [`ConfigError::BadTls`], which names the invalid part and says what to do.
@@ -124,8 +131,8 @@ impl Policy {
         Policy::from_pem_with_provider(tls, own, Arc::new(provider()))
     }
 
-    /// Works like `from_pem`, with a cryptography provider of your choice. Without the features `ring` and
-    /// `aws-lc-rs`, this is the only constructor.
+    /// Works like `from_pem`, with a cryptography provider of your choice. Without the features
+    /// `ring` and `aws-lc-rs`, this is the only constructor.
     ///
     /// # Errors
     /// [`ConfigError::BadTls`], which names the invalid part and says what to do.
@@ -141,7 +148,11 @@ impl Policy {
     ///
     /// # Errors
     /// [`ConfigError::BadTls`], which names the invalid part and says what to do.
-    pub fn of(tls: &Tls, own: &Identity, provider: Arc<CryptoProvider>) -> Result<Policy, ConfigError> {
+    pub fn of(
+        tls: &Tls,
+        own: &Identity,
+        provider: Arc<CryptoProvider>,
+    ) -> Result<Policy, ConfigError> {
         let material = Material::from_pem(tls, provider)?;
         material.check_name(own)?;
         material.check_chain(own)?;
@@ -158,9 +169,10 @@ impl Policy {
         self.client.clone()
     }
 
-    /// Checks whether this policy accepts the certificates of an open connection (`peer_certificates` of its
-    /// session). After a change of certificates, check all open connections and close those that are refused.
-    /// `dialled` says whether this node dialled the connection.
+    /// Checks whether this policy accepts the certificates of an open connection
+    /// (`peer_certificates` of its session). After a change of certificates, check all open
+    /// connections and close those that are refused. `dialled` says whether this node dialled the
+    /// connection.
     ///
     /// # Errors
     /// The error that a handshake would have given. [`explain`] turns it into text.
@@ -173,29 +185,37 @@ impl Policy {
             certificates.and_then(<[_]>::split_first).ok_or(Error::NoCertificatesPresented)?;
         let now = UnixTime::now();
         if dialled {
-            self.listener.verify_server_cert(certificate, intermediates, &server_name(), &[], now).map(drop)
+            self.listener
+                .verify_server_cert(certificate, intermediates, &server_name(), &[], now)
+                .map(drop)
         } else {
             self.dialler.verify_client_cert(certificate, intermediates, now).map(drop)
         }
     }
 
-    /// Returns when the certificates of a peer expire, which this policy has just accepted. Uses the wall
-    /// clock.
+    /// Returns when the certificates of a peer expire, which this policy has just accepted. Uses
+    /// the wall clock.
     pub fn end_of(&self, who: Identity, certificates: &[CertificateDer<'_>]) -> Option<ChainEnd> {
         self.dialler.end_of(who, certificates, UnixTime::now().as_secs())
     }
 
-    /// Returns the expiry dates of this node's chain, of the CA certificates, and of the chains of connected
-    /// nodes. `shown` has the [`end_of`](Policy::end_of) each open session. Uses the wall clock.
+    /// Returns the expiry dates of this node's chain, of the CA certificates, and of the chains of
+    /// connected nodes. `shown` has the [`end_of`](Policy::end_of) each open session. Uses the wall
+    /// clock.
     pub fn status<'c>(&self, shown: impl IntoIterator<Item = &'c ChainEnd>) -> Certificates {
         self.status_at(UnixTime::now().as_secs(), shown)
     }
 
-    fn status_at<'c>(&self, now: u64, shown: impl IntoIterator<Item = &'c ChainEnd>) -> Certificates {
+    fn status_at<'c>(
+        &self,
+        now: u64,
+        shown: impl IntoIterator<Item = &'c ChainEnd>,
+    ) -> Certificates {
         let mut peers: SmallMap<&NodeId, &ChainEnd> = SmallMap::new();
         for end in shown {
             if let Identity::Node(id) = &end.who {
-                // A node can have two connections while one replaces the other. The later expiry date counts.
+                // A node can have two connections while one replaces the other. The later expiry
+                // date counts.
                 let known = peers.entry(id).or_insert(end);
                 if end.not_after > known.not_after {
                     *known = end;
@@ -216,11 +236,14 @@ pub fn provider() -> CryptoProvider {
     #[cfg(feature = "aws-lc-rs")]
     let mut provider = rustls::crypto::aws_lc_rs::default_provider();
     #[cfg(not(feature = "aws-lc-rs"))]
-    #[allow(deprecated, reason = "later versions of rustls warn that ring has no post-quantum algorithms")]
+    #[allow(
+        deprecated,
+        reason = "later versions of rustls warn that ring has no post-quantum algorithms"
+    )]
     let mut provider = rustls::crypto::ring::default_provider();
-    // A server of rustls chooses P-384 whenever both ends have it, whatever their order. A handshake then
-    // takes several times as long, and nodes with little processor time do not recover from a crowd of
-    // clients that reconnect. TLS 1.3 requires P-256 of every peer.
+    // A server of rustls chooses P-384 whenever both ends have it, whatever their order. A
+    // handshake then takes several times as long, and nodes with little processor time do not
+    // recover from a crowd of clients that reconnect. TLS 1.3 requires P-256 of every peer.
     provider.kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
     provider
 }
@@ -251,12 +274,15 @@ impl Material {
         }
         let refusal = pem::unusable(&key);
         let key = provider.key_provider.load_private_key(key).map_err(|_| bad("key", refusal))?;
-        let key = CertifiedKey::new(chain.into_iter().map(|(_, certificate)| certificate).collect(), key);
+        let key =
+            CertifiedKey::new(chain.into_iter().map(|(_, certificate)| certificate).collect(), key);
         own::check_key(&key).map_err(|(part, why)| bad(part, why))?;
         Ok(Material { key: Arc::new(key), roots: Arc::new(roots), cas, provider })
     }
 
-    fn own_certificate(&self) -> Result<(&CertificateDer<'static>, &[CertificateDer<'static>]), ConfigError> {
+    fn own_certificate(
+        &self,
+    ) -> Result<(&CertificateDer<'static>, &[CertificateDer<'static>]), ConfigError> {
         self.key.cert.split_first().ok_or_else(|| bad("cert", "it holds no certificate".into()))
     }
 
@@ -273,7 +299,8 @@ impl Material {
         }
         let remedy = match own {
             Identity::Node(own) => format!(
-                "this node is {own} (`nodeId`): give the certificate of {own}, or call this node {found}"
+                "this node is {own} (`nodeId`): give the certificate of {own}, or call this node \
+                 {found}"
             ),
             Identity::Client(client) => {
                 format!("this client is {client}: give one with the URI SAN `{}`", own.uri())
@@ -289,13 +316,16 @@ impl Material {
         let first = Parsed::new(certificate).ok_or_else(|| bad("cert", error.to_string()))?;
         let (others, now) = (Parsed::all(intermediates), UnixTime::now().as_secs());
         let algorithms = self.provider.signature_verification_algorithms.all;
-        let path = Search { others: &others, cas: &self.cas, are_all_cas_known: true, algorithms, now }
-            .best_path(&first);
-        let verify = |intermediates: &[_], issuer: Option<&_>| self.verify(own, intermediates, issuer);
+        let path =
+            Search { others: &others, cas: &self.cas, are_all_cas_known: true, algorithms, now }
+                .best_path(&first);
+        let verify =
+            |intermediates: &[_], issuer: Option<&_>| self.verify(own, intermediates, issuer);
         Err(bad("cert", own::explain_refusal(error, &path, verify)))
     }
 
-    /// Verifies our certificate for each of its uses: against one issuer, or else against the trusted CAs.
+    /// Verifies our certificate for each of its uses: against one issuer, or else against the
+    /// trusted CAs.
     fn verify(
         &self,
         own: &Identity,
@@ -313,9 +343,16 @@ impl Material {
         if matches!(own, Identity::Node(_)) {
             let parsed = ParsedCertificate::try_from(certificate)?;
             let algorithms = self.provider.signature_verification_algorithms.all;
-            verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, algorithms)?;
+            verify_server_cert_signed_by_trust_anchor(
+                &parsed,
+                &roots,
+                intermediates,
+                now,
+                algorithms,
+            )?;
         }
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots, self.provider.clone()).build();
+        let verifier =
+            WebPkiClientVerifier::builder_with_provider(roots, self.provider.clone()).build();
         let verifier = verifier.map_err(|error| Error::General(error.to_string()))?;
         verifier.verify_client_cert(certificate, intermediates, now).map(drop)
     }
@@ -323,7 +360,8 @@ impl Material {
     /// Returns the CA that ends last, of those that accept our certificate.
     fn own_ca(&self, own: &Identity) -> Option<&Parsed> {
         let intermediates = self.key.cert.get(1..)?;
-        let accepts = |ca: &&Parsed| self.cas.len() == 1 || self.verify(own, intermediates, Some(ca)).is_ok();
+        let accepts =
+            |ca: &&Parsed| self.cas.len() == 1 || self.verify(own, intermediates, Some(ca)).is_ok();
         self.cas.iter().filter(accepts).max_by_key(|ca| ca.not_after())
     }
 
@@ -334,13 +372,14 @@ impl Material {
     }
 
     fn policy(self, own: &Identity) -> Result<Policy, ConfigError> {
-        let unusable =
-            |error: Error| bad("key", format!("the cryptography at hand cannot do TLS 1.3: {error}"));
+        let unusable = |error: Error| {
+            bad("key", format!("the cryptography at hand cannot do TLS 1.3: {error}"))
+        };
         let resolver = Arc::new(SingleCertAndKey::from(self.key.clone()));
         let dialler = Arc::new(VerifyClient { chain: self.client_verifier()? });
         let own_end = dialler.end_of(own.clone(), &self.key.cert, UnixTime::now().as_secs());
-        let own_end =
-            own_end.ok_or_else(|| bad("cert", explain::certificate(&CertificateError::BadEncoding)))?;
+        let own_end = own_end
+            .ok_or_else(|| bad("cert", explain::certificate(&CertificateError::BadEncoding)))?;
         let ca_dates = CaDates::new(&self.cas, self.own_ca(own));
 
         let mut server = ServerConfig::builder_with_provider(self.provider.clone())
@@ -448,8 +487,8 @@ impl ClientCertVerifier for VerifyClient {
     }
 }
 
-/// Check of a server's certificate by the client: a path to a trusted CA, and the name of a node. The engine
-/// checks whether it is the node that was dialled.
+/// Check of a server's certificate by the client: a path to a trusted CA, and the name of a node.
+/// The engine checks whether it is the node that was dialled.
 #[derive(Debug)]
 struct AcceptNodes {
     roots: Arc<RootCertStore>,
@@ -468,7 +507,13 @@ impl ServerCertVerifier for AcceptNodes {
         few(intermediates)?;
         let parsed = ParsedCertificate::try_from(end_entity)?;
         let algorithms = self.algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, algorithms)?;
+        verify_server_cert_signed_by_trust_anchor(
+            &parsed,
+            &self.roots,
+            intermediates,
+            now,
+            algorithms,
+        )?;
         node(end_entity).map_err(refused)?;
         Ok(ServerCertVerified::assertion())
     }
@@ -509,8 +554,8 @@ fn node(certificate: &CertificateDer<'_>) -> Result<NodeId, IdentityError> {
     }
 }
 
-/// Wraps an identity error in an error of rustls. [`explain`] unwraps it. The peer receives the alert
-/// `certificate_unknown`.
+/// Wraps an identity error in an error of rustls. [`explain`] unwraps it. The peer receives the
+/// alert `certificate_unknown`.
 fn refused(error: IdentityError) -> Error {
     other(error)
 }

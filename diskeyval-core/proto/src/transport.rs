@@ -1,9 +1,9 @@
-//! Connections between nodes: dialling, handshake, one link per pair of nodes, liveness, flow control and
-//! limits.
+//! Connections between nodes: dialling, handshake, one link per pair of nodes, liveness, flow
+//! control and limits.
 //!
-//! The transport contains no consensus. Every message that it delivers came over the current link to a
-//! member, and the certificate of that link names the sender. After a link is replaced, nothing from the
-//! old one is delivered.
+//! The transport contains no consensus. Every message that it delivers came over the current link
+//! to a member, and the certificate of that link names the sender. After a link is replaced,
+//! nothing from the old one is delivered.
 //!
 //! A connection to a node ends in one of three ways:
 //!
@@ -52,14 +52,16 @@ use crate::prng::Prng;
 use crate::raft::{Outgoing, Received};
 use crate::small::{SmallMap, SmallSort};
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, DialError, DialId, EntryId, Incarnation, Index,
-    Instant, MAX_KNOWN, Membership, Metrics, NodeId,
+    Address, CloseReason, ClusterId, ConnId, Deadline, DialError, DialId, EntryId, Incarnation,
+    Index, Instant, MAX_KNOWN, Membership, Metrics, NodeId,
 };
 
 use crate::fleet::replicas::Replicas;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use client_tag::ClientTag;
-pub(crate) use client_wire::{ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan};
+pub(crate) use client_wire::{
+    ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan,
+};
 use clients::ClientLinks;
 pub(crate) use clients::Queued;
 use dials::Dials;
@@ -78,8 +80,8 @@ pub(crate) use wire::{Frame, Hello, write_client, write_goodbye, write_ping};
 const MIN_BACK_OFF: Duration = Duration::from_millis(25);
 const MAX_BACK_OFF: Duration = Duration::from_millis(500);
 
-/// How many bytes of client requests may be queued ahead of consensus messages. With more, those would
-/// arrive too late on a slow link.
+/// How many bytes of client requests may be queued ahead of consensus messages. With more, those
+/// would arrive too late on a slow link.
 const FORWARDED: usize = 256 << 10;
 
 /// The configured timeouts.
@@ -103,15 +105,15 @@ pub(crate) struct Transport {
     next_dial: u64,
     /// The reason why this node neither dials nor accepts connections yet.
     not_ready: Option<CloseReason>,
-    /// This node is an observer that its log does not name. It dials no members: they dial it if it becomes
-    /// one.
+    /// This node is an observer that its log does not name. It dials no members: they dial it if it
+    /// becomes one.
     is_outside: bool,
     /// The leader reports that this node lost entries that it had acknowledged.
     pub(crate) has_lost_entries: bool,
     leadership: Leadership,
     now: Instant,
-    /// The result of the last [`Transport::tick`], valid until a dial, a link or a peer changes. Consensus
-    /// messages and sent bytes can only postpone timers.
+    /// The result of the last [`Transport::tick`], valid until a dial, a link or a peer changes.
+    /// Consensus messages and sent bytes can only postpone timers.
     idle: Option<Idle>,
     /// When this node last had a link to a member.
     last_member_link: Instant,
@@ -147,7 +149,8 @@ struct Idle {
 #[derive(Clone, Debug, Hash)]
 struct Peer {
     dials: Dials,
-    /// The peer is no member, as far as this node knows. This node may have missed a membership change.
+    /// The peer is no member, as far as this node knows. This node may have missed a membership
+    /// change.
     is_provisional: bool,
     dial: Dial,
     back_off: Duration,
@@ -204,13 +207,13 @@ pub(crate) enum Delivery {
     Up(NodeId, Incarnation),
     /// The link that follows leads to another process than the last one.
     Restarted(NodeId),
-    /// A link to a node with damaged files is up. It may only receive a reset permission and the member
-    /// list.
+    /// A link to a node with damaged files is up. It may only receive a reset permission and the
+    /// member list.
     UpDamaged(NodeId),
     Down {
         peer: NodeId,
-        /// The peer has stopped, or the connection has ended without a goodbye and this node did not close
-        /// it.
+        /// The peer has stopped, or the connection has ended without a goodbye and this node did
+        /// not close it.
         is_broken: bool,
     },
     /// A peer reports that another incarnation of this node is admitted.
@@ -236,7 +239,12 @@ pub(crate) enum Delivery {
 }
 
 impl Transport {
-    pub(crate) fn new(settings: &Settings, incarnation: Incarnation, boot: u128, prng: Prng) -> Transport {
+    pub(crate) fn new(
+        settings: &Settings,
+        incarnation: Incarnation,
+        boot: u128,
+        prng: Prng,
+    ) -> Transport {
         let hello = Hello {
             versions: (VERSIONS.0, settings.highest_protocol.unwrap_or(VERSIONS.1)),
             cluster_name: settings.cluster.clone(),
@@ -299,8 +307,8 @@ impl Transport {
         }
     }
 
-    /// Refuses all connections until [`Transport::set_ready`]. Before the incarnation is durable, a hello
-    /// would announce one that can still be lost.
+    /// Refuses all connections until [`Transport::set_ready`]. Before the incarnation is durable, a
+    /// hello would announce one that can still be lost.
     pub(crate) fn set_not_ready(&mut self, why: CloseReason) {
         self.idle = None;
         self.not_ready = Some(why);
@@ -327,8 +335,9 @@ impl Transport {
     #[cold]
     fn change_cluster(&mut self, cluster: ClusterId) {
         self.hello.cluster = Some(cluster);
-        let other =
-            |link: &Link| link.partner().and_then(|partner| partner.cluster).filter(|its| *its != cluster);
+        let other = |link: &Link| {
+            link.partner().and_then(|partner| partner.cluster).filter(|its| *its != cluster)
+        };
         let others: Vec<(ConnId, ClusterId)> =
             self.links.iter().filter_map(|(conn, link)| Some((*conn, other(link)?))).collect();
         for (conn, theirs) in others {
@@ -351,7 +360,8 @@ impl Transport {
         let old: Vec<ConnId> =
             self.links.iter().filter(|(_, link)| is_old(link)).map(|(conn, _)| *conn).collect();
         for conn in old {
-            let theirs = self.links.get(&conn).and_then(Link::partner).map_or(0, |partner| partner.version);
+            let theirs =
+                self.links.get(&conn).and_then(Link::partner).map_or(0, |partner| partner.version);
             self.close(conn, CloseReason::Version { theirs: (VERSIONS.0, theirs) });
         }
         self.close_old_observers();
@@ -474,7 +484,9 @@ impl Transport {
 
     /// Takes bytes from a connection, and handles each frame that they complete.
     pub(crate) fn received(&mut self, conn: ConnId, bytes: Bytes) {
-        let Some(link) = self.links.get_mut(&conn) else { return self.client_received(conn, bytes) };
+        let Some(link) = self.links.get_mut(&conn) else {
+            return self.client_received(conn, bytes);
+        };
         self.traffic += bytes.len() as u64;
         link.push(bytes, self.now);
         // A frame may close or replace the link.
@@ -533,7 +545,8 @@ impl Transport {
         self.close_without_goodbye(conn, why);
     }
 
-    /// Closes a link whose other end needs no reason, or would not read it. What is queued is still sent.
+    /// Closes a link whose other end needs no reason, or would not read it. What is queued is still
+    /// sent.
     fn close_without_goodbye(&mut self, conn: ConnId, why: CloseReason) {
         if !self.links.contains_key(&conn) {
             return;
@@ -545,7 +558,9 @@ impl Transport {
 
     /// Sends what is queued on a connection before anything on other connections.
     fn send_queued(&mut self, conn: ConnId) {
-        let Some(link) = self.links.get_mut(&conn).filter(|link| !link.out.is_empty()) else { return };
+        let Some(link) = self.links.get_mut(&conn).filter(|link| !link.out.is_empty()) else {
+            return;
+        };
         let bytes = link.take_queued(self.now);
         self.effects.push_back(Effect::Send { conn, bytes });
     }
@@ -573,8 +588,8 @@ impl Transport {
         }
     }
 
-    /// Removes the link of a connection that has ended, whichever end has closed it. Plans the next dial, and
-    /// notifies the engine if the peer was reachable over this link.
+    /// Removes the link of a connection that has ended, whichever end has closed it. Plans the next
+    /// dial, and notifies the engine if the peer was reachable over this link.
     fn remove_link(&mut self, conn: ConnId, why: CloseReason) {
         let Some(link) = self.links.remove(&conn) else { return };
         self.idle = None;
@@ -584,19 +599,20 @@ impl Transport {
         let has_other_link = self.has_link_or_handshake(&link.who);
         mutate!(has_other_link, GuestGoesWithNamesake => false);
         let Some(peer) = self.peers.get_mut(&link.who) else {
-            // A failed connection of a non-member is not reported, unless an operator has to act: another
-            // cluster is probably at a wrong address, and another version needs an upgrade.
+            // A failed connection of a non-member is not reported, unless an operator has to act:
+            // another cluster is probably at a wrong address, and another version needs an upgrade.
             if why.is_of_another_cluster() || matches!(why, CloseReason::Version { .. }) {
                 self.report_refusal(Identity::Node(link.who), why);
             }
             return;
         };
 
-        // If neither holds, the peer had dialled, and this never became its link. That delays no dial of
-        // ours.
+        // If neither holds, the peer had dialled, and this never became its link. That delays no
+        // dial of ours.
         let was_up = peer.link == Some(conn);
         let was_our_attempt = peer.dial == Dial::Open(conn);
-        // An attempt that has only lost against another connection says nothing against the address.
+        // An attempt that has only lost against another connection says nothing against the
+        // address.
         if was_our_attempt && why != CloseReason::Replaced {
             peer.dials.failed();
         }
@@ -623,7 +639,8 @@ impl Transport {
             };
             self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
         }
-        // A provisional peer is known only while it is connected. Another handshake may still need its entry.
+        // A provisional peer is known only while it is connected. Another handshake may still need
+        // its entry.
         if peer.is_provisional && peer.link.is_none() && !has_other_link {
             self.peers.remove(&link.who);
         }
@@ -635,7 +652,9 @@ impl Transport {
 
     /// Returns `true` if any connection but a probe leads to a node.
     fn has_link_or_handshake(&self, who: &NodeId) -> bool {
-        self.links.values().any(|link| link.who == *who && !matches!(link.phase, Phase::AwaitProbe { .. }))
+        self.links
+            .values()
+            .any(|link| link.who == *who && !matches!(link.phase, Phase::AwaitProbe { .. }))
     }
 
     /// Reports why a connection to a peer has ended, in the status and as an event.
@@ -666,8 +685,8 @@ impl Transport {
         self.idle = None;
     }
 
-    /// Queues a consensus message for a member. Without a link it is dropped; consensus tolerates lost
-    /// messages.
+    /// Queues a consensus message for a member. Without a link it is dropped; consensus tolerates
+    /// lost messages.
     pub(crate) fn send_raft<'e>(
         &mut self,
         to: &NodeId,
@@ -688,8 +707,12 @@ impl Transport {
 
     /// Queues a message for each linked member.
     pub(crate) fn send_to_all(&mut self, service: impl Fn() -> Service) {
-        let linked: Vec<NodeId> =
-            self.peers.iter().filter(|(_, peer)| self.takes_part(peer)).map(|(id, _)| id.clone()).collect();
+        let linked: Vec<NodeId> = self
+            .peers
+            .iter()
+            .filter(|(_, peer)| self.takes_part(peer))
+            .map(|(id, _)| id.clone())
+            .collect();
         for peer in &linked {
             self.send_service(peer, service(), &[]);
         }
@@ -700,11 +723,14 @@ impl Transport {
         self.links.get_mut(&conn)
     }
 
-    /// Returns `true` if more client requests may be queued for a member. Consensus messages wait until
-    /// these are sent.
+    /// Returns `true` if more client requests may be queued for a member. Consensus messages wait
+    /// until these are sent.
     pub(crate) fn has_credit(&self, to: &NodeId) -> bool {
-        let link = self.peers.get(to).and_then(|peer| peer.link).and_then(|conn| self.links.get(&conn));
-        link.is_some_and(|link| link.unsent + link.out.len() < FORWARDED.min(self.limits.send_buffer / 2))
+        let link =
+            self.peers.get(to).and_then(|peer| peer.link).and_then(|conn| self.links.get(&conn));
+        link.is_some_and(|link| {
+            link.unsent + link.out.len() < FORWARDED.min(self.limits.send_buffer / 2)
+        })
     }
 
     /// Moves the queued bytes into effects, one for each connection.
@@ -718,8 +744,8 @@ impl Transport {
             if link.out.is_empty() {
                 continue;
             }
-            // Members may have larger limits than this node, and their log entries have to be sent in any
-            // case.
+            // Members may have larger limits than this node, and their log entries have to be sent
+            // in any case.
             let is_behind = link.unsent >= FORWARDED.min(self.limits.send_buffer / 2);
             let bytes = link.take_queued(self.now);
             link.spoke = self.now;
@@ -744,8 +770,8 @@ impl Transport {
         self.effects.push_back(Effect::Event(event));
     }
 
-    /// Notes for the status why a peer has no link. While it has one, a failed second connection is no
-    /// trouble.
+    /// Notes for the status why a peer has no link. While it has one, a failed second connection is
+    /// no trouble.
     fn set_trouble(&mut self, id: &NodeId, why: &CloseReason) {
         if let Some(peer) = self.peers.get_mut(id).filter(|peer| peer.link.is_none()) {
             peer.trouble = Some(why.to_string());
@@ -753,8 +779,8 @@ impl Transport {
     }
 }
 
-/// Returns a hash of the ids of the initial members, without their addresses. `None` if this node joins an
-/// existing cluster.
+/// Returns a hash of the ids of the initial members, without their addresses. `None` if this node
+/// joins an existing cluster.
 pub(crate) fn initial_members(settings: &Settings) -> Option<u64> {
     if settings.joins {
         return None;

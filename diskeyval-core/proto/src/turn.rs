@@ -19,8 +19,8 @@ pub struct Turn<'e> {
     engine: &'e mut dyn TakeTurns,
 }
 
-/// The effects of a turn, to be performed in this order. Effects that are not taken here are returned by
-/// the next turn.
+/// The effects of a turn, to be performed in this order. Effects that are not taken here are
+/// returned by the next turn.
 #[must_use = "effects must be performed"]
 pub struct Effects<'e> {
     effects: &'e mut VecDeque<Effect>,
@@ -31,7 +31,8 @@ impl<'e> Turn<'e> {
         Turn { engine }
     }
 
-    /// Passes input to the engine. This never fails: a protocol error of a peer results in an effect.
+    /// Passes input to the engine. This never fails: a protocol error of a peer results in an
+    /// effect.
     pub fn input(&mut self, input: Input) {
         self.engine.take(input);
     }

@@ -54,7 +54,9 @@ pub use expiry::{Expiry, TTLS, millis, whole};
 pub use file_name::FileName;
 pub use found::Found;
 pub(crate) use id::{Asker, CLUSTER_OF_ALONE, ID_OF_ALONE};
-pub use id::{ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket};
+pub use id::{
+    ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket,
+};
 pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
 pub use latency::{BUCKETS, Begun, Latencies, Measured};
@@ -72,8 +74,8 @@ pub(crate) use revisions::{Succession, is_successor};
 pub use roster::Hosts;
 pub(crate) use roster::{Description, Roster, is_machine, is_zone};
 pub use status::{
-    CertificateStatus, Certificates, DiscoveryStatus, MemberRole, MemberStatus, Metrics, RaftRole, Standing,
-    Status,
+    CertificateStatus, Certificates, DiscoveryStatus, MemberRole, MemberStatus, Metrics, RaftRole,
+    Standing, Status,
 };
 #[cfg(any(test, feature = "record"))]
 pub(crate) use stored_status::StoredRole;

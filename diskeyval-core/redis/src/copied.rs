@@ -11,7 +11,9 @@ use crate::transaction::{DATABASES, Keyspace, RESERVED};
 /// Why no client could read that key.
 pub fn key(database: u64, name: &Bytes) -> Result<Bytes, &'static str> {
     match u8::try_from(database) {
-        _ if name.starts_with(RESERVED.as_bytes()) => Err("keys that begin with __redis__/ are reserved"),
+        _ if name.starts_with(RESERVED.as_bytes()) => {
+            Err("keys that begin with __redis__/ are reserved")
+        }
         Ok(database @ ..DATABASES) => Ok(Keyspace { database, user: None }.stored(name)),
         _ => Err("there are only the databases 0 to 15"),
     }
@@ -22,7 +24,11 @@ pub fn key(database: u64, name: &Bytes) -> Result<Bytes, &'static str> {
 /// # Errors
 /// Why no client could read that string.
 pub fn string(value: Bytes) -> Result<Bytes, &'static str> {
-    if is_hash(&value) { Err("the value begins with the bytes that mark a hash") } else { Ok(value) }
+    if is_hash(&value) {
+        Err("the value begins with the bytes that mark a hash")
+    } else {
+        Ok(value)
+    }
 }
 
 /// Returns the value for a hash with these fields and their values.

@@ -1,6 +1,7 @@
 //! The ids of clients and of requests to the node.
 
-/// The id of a connection. The caller of [`Server::connect`](crate::Server::connect) chooses it, and `CLIENT ID` returns it.
+/// The id of a connection. The caller of [`Server::connect`](crate::Server::connect) chooses it,
+/// and `CLIENT ID` returns it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
 

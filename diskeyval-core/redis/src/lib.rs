@@ -30,5 +30,6 @@ pub use users::Users;
 /// The version of Redis whose commands and errors these are.
 const REDIS_VERSION: &str = "7.0.15";
 
-/// The stack of a thread that runs scripts. Lua nests up to 200 calls of its library, some with large buffers.
+/// The stack of a thread that runs scripts. Lua nests up to 200 calls of its library, some with
+/// large buffers.
 pub const SCRIPT_STACK: usize = 8 << 20;

@@ -47,9 +47,21 @@ impl LocalRedis {
         server.set_time(Instant::ZERO, NOW);
         server.connect(
             CLIENT,
-            Endpoints { client: "127.0.0.1:1".into(), local: "127.0.0.1:6379".into(), is_sentinel: false },
+            Endpoints {
+                client: "127.0.0.1:1".into(),
+                local: "127.0.0.1:6379".into(),
+                is_sentinel: false,
+            },
         );
-        LocalRedis { server, store, session, writes: 0, journal: None, asked: 0, updates: Vec::new() }
+        LocalRedis {
+            server,
+            store,
+            session,
+            writes: 0,
+            journal: None,
+            asked: 0,
+            updates: Vec::new(),
+        }
     }
 
     /// Takes bytes of the client, and returns what it gets.
@@ -88,7 +100,8 @@ impl LocalRedis {
         self.answer_by(number, ask, |local, batch| Ok(local.write(batch)));
     }
 
-    /// Answers a request. `commit` decides each batch, after the revision of its predecessor was filled in as a leader does.
+    /// Answers a request. `commit` decides each batch, after the revision of its predecessor was
+    /// filled in as a leader does.
     pub(crate) fn answer_by(
         &mut self,
         number: RequestId,
@@ -107,20 +120,27 @@ impl LocalRedis {
                 for link in links {
                     let before = self.store.applied();
                     results.push(commit(self, with_predecessor(link, predecessor)));
-                    predecessor = if self.store.applied() > before { self.store.applied() } else { 0 };
+                    predecessor =
+                        if self.store.applied() > before { self.store.applied() } else { 0 };
                 }
                 self.server.answered(number, Answer::Chained(results));
             }
             Ask::Updates(after) => {
-                let updates = self.updates.iter().filter(|update| update.revision > after.revision());
-                let (updates, position) = (updates.cloned().collect(), self.store.view().position());
-                self.server.answered(number, Answer::Updates(Ok(Watched::Updates { updates, position })));
+                let updates =
+                    self.updates.iter().filter(|update| update.revision > after.revision());
+                let (updates, position) =
+                    (updates.cloned().collect(), self.store.view().position());
+                self.server
+                    .answered(number, Answer::Updates(Ok(Watched::Updates { updates, position })));
             }
             Ask::Run(job) => self.server.answered(number, Answer::Ran(Some(job.run().into()))),
             Ask::Members => self.server.answered(number, Answer::Members(Ok(BTreeMap::new()))),
             Ask::Journal(scope) => {
-                let ended = self.journal.take().into_iter().chain(scope.is_none().then_some(number));
-                ended.for_each(|request| self.server.answered(request, Answer::Journal(Ok(Box::default()))));
+                let ended =
+                    self.journal.take().into_iter().chain(scope.is_none().then_some(number));
+                ended.for_each(|request| {
+                    self.server.answered(request, Answer::Journal(Ok(Box::default())))
+                });
                 self.journal = scope.is_some().then_some(number);
                 set_journal(&mut self.store, scope);
                 self.answer_journal();

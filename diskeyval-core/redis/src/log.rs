@@ -4,7 +4,8 @@ extern crate std;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The target of all log events. Programs filter by this path, which the server has in `diskeyval-core`.
+/// The target of all log events. Programs filter by this path, which the server has in
+/// `diskeyval-core`.
 pub(crate) const TARGET: &str = "diskeyval_core::host::redis";
 
 pub(crate) fn guarded(event: impl FnOnce()) {

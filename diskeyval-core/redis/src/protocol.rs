@@ -23,7 +23,8 @@ pub(crate) type Failure = Cow<'static, str>;
 /// The result of a command.
 pub(crate) type Outcome = Result<Reply, Failure>;
 
-pub(crate) const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong kind of value";
+pub(crate) const WRONG_TYPE: &str =
+    "WRONGTYPE Operation against a key holding the wrong kind of value";
 pub(crate) const SYNTAX: &str = "ERR syntax error";
 pub(crate) const NOT_AN_INTEGER: &str = "ERR value is not an integer or out of range";
 pub(crate) const OVERFLOW: &str = "ERR increment or decrement would overflow";
@@ -44,7 +45,8 @@ pub(crate) fn unknown_command(words: &[Bytes]) -> Failure {
         }
         start = format!("{start}'{}' ", cut(word, 128 - start.len()));
     }
-    format!("ERR unknown command '{}', with args beginning with: {start}", cut(&words[0], 128)).into()
+    format!("ERR unknown command '{}', with args beginning with: {start}", cut(&words[0], 128))
+        .into()
 }
 
 /// Returns the start of a text.

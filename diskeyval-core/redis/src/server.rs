@@ -8,8 +8,9 @@
 //!                   └─▶ reply of the connection itself
 //! ```
 //!
-//! A client has one thing in flight, so its requests are carried out in their order. While a batch or a view is in flight, the clients
-//! for the next one are gathered: the more clients there are, the less each request costs.
+//! A client has one thing in flight, so its requests are carried out in their order. While a batch
+//! or a view is in flight, the clients for the next one are gathered: the more clients there are,
+//! the less each request costs.
 
 mod blind_writes;
 mod callers;
@@ -59,12 +60,13 @@ use session::Session;
 use subscriptions::Deliveries;
 use views::{Queue, Queues};
 
-/// A client waits at most so long for the batch or view in flight. Then the next one is sent beside it, so that a far majority costs
-/// one round trip. Times are whole milliseconds, so this is at least one.
+/// A client waits at most so long for the batch or view in flight. Then the next one is sent beside
+/// it, so that a far majority costs one round trip. Times are whole milliseconds, so this is at
+/// least one.
 const MAX_GATHERING: Duration = Duration::from_millis(2);
 
-/// For how long a client that sends and does not read may hold as much as is kept for it. Also for how long a silent client may hold
-/// memory that others lack.
+/// For how long a client that sends and does not read may hold as much as is kept for it. Also for
+/// how long a silent client may hold memory that others lack.
 const MAX_BLOCKED: Duration = Duration::from_secs(30);
 
 /// The refusal of a large request while the buffers are full.
@@ -78,7 +80,8 @@ pub enum Ask {
     View(Read),
     /// Commits a batch.
     Batch(Batch),
-    /// Commits batches as the links of a chain: in each, the expected revision 0 stands for the revision of the one before.
+    /// Commits batches as the links of a chain: in each, the expected revision 0 stands for the
+    /// revision of the one before.
     Chain(Vec<Batch>),
     /// Returns the updates of all keys after a position, without waiting for any.
     Updates(Position),
@@ -113,7 +116,8 @@ pub enum Answer {
 #[derive(Debug)]
 enum InFlight {
     Writes(WriteBatch),
-    /// The writes are committed, and a counter has refused its value. A view shows whether that is a hash.
+    /// The writes are committed, and a counter has refused its value. A view shows whether that is
+    /// a hash.
     Types(WriteBatch),
     /// The writes were refused for the quota. A view shows which of them do not grow the state.
     OverQuota(WriteBatch, Error),
@@ -175,7 +179,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Creates a server without clients. `timeout` is the time limit of a request, and `random` any number.
+    /// Creates a server without clients. `timeout` is the time limit of a request, and `random` any
+    /// number.
     pub fn new(settings: Settings, timeout: Duration, since_1970: Duration, random: u64) -> Server {
         Server {
             reservations: Reservations::new(&settings.node, timeout),
@@ -219,7 +224,8 @@ impl Server {
         late.into_iter().for_each(|id| self.give_up(id, "does not read what it has asked for"));
     }
 
-    /// Returns when [`set_time`](Server::set_time) and [`work`](Server::work) have to be called at the latest.
+    /// Returns when [`set_time`](Server::set_time) and [`work`](Server::work) have to be called at
+    /// the latest.
     pub fn wakes_at(&self) -> Option<Instant> {
         let blocked = self.blocked.values().min().map(|since| *since + MAX_BLOCKED);
         let times = [
@@ -262,7 +268,9 @@ impl Server {
 
     /// Returns whether a client is to be read.
     pub fn wants_input(&self, id: ClientId) -> bool {
-        self.connections.get(&id).is_some_and(|connection| connection.wants_input(!self.are_buffers_full()))
+        self.connections
+            .get(&id)
+            .is_some_and(|connection| connection.wants_input(!self.are_buffers_full()))
     }
 
     /// Takes bytes that a client has sent.
@@ -278,15 +286,19 @@ impl Server {
         }
         connection.parser.push(bytes);
         connection.received += bytes.len() as u64;
-        self.stopwatch
-            .iter()
-            .for_each(|stopwatch| connection.timings.note_arrival(connection.received, stopwatch.arrival));
+        self.stopwatch.iter().for_each(|stopwatch| {
+            connection.timings.note_arrival(connection.received, stopwatch.arrival)
+        });
         self.ready.push_back(id);
     }
 
-    /// A client has closed its side. Its complete requests are carried out and answered, and then the connection ends.
+    /// A client has closed its side. Its complete requests are carried out and answered, and then
+    /// the connection ends.
     pub fn end_input(&mut self, id: ClientId) {
-        self.connections.get_mut(&id).into_iter().for_each(|connection| connection.has_input_ended = true);
+        self.connections
+            .get_mut(&id)
+            .into_iter()
+            .for_each(|connection| connection.has_input_ended = true);
         self.ready.push_back(id);
     }
 
@@ -328,7 +340,8 @@ impl Server {
         self.connections.get(&id).is_some_and(|connection| connection.was_aborted)
     }
 
-    /// Uses other users from now on. Connected clients get their new rights, or are disconnected if their user is gone.
+    /// Uses other users from now on. Connected clients get their new rights, or are disconnected if
+    /// their user is gone.
     pub fn set_users(&mut self, users: Users) {
         self.send_away(|session| {
             let Some(user) = &mut session.caller.keyspace.user else { return false };
@@ -339,7 +352,10 @@ impl Server {
 
     /// Returns whether [`work`](Server::work) has something to do.
     pub fn has_work(&self) -> bool {
-        self.has_changed || !self.ready.is_empty() || !self.asks.is_empty() || self.deliveries.has_work()
+        self.has_changed
+            || !self.ready.is_empty()
+            || !self.asks.is_empty()
+            || self.deliveries.has_work()
     }
 
     /// Gives each client a turn, and returns the requests to the node.
@@ -380,13 +396,21 @@ impl Server {
             _ => {}
         }
         match (self.in_flight.remove(&request), answer) {
-            (Some(InFlight::Writes(batch)), Answer::Batched(result)) => self.on_writes(batch, [result]),
-            (Some(InFlight::Writes(batch)), Answer::Chained(results)) => self.on_writes(batch, results),
-            (Some(InFlight::Types(batch)), Answer::Viewed(view)) => self.reply_to_writes(batch, view.ok()),
+            (Some(InFlight::Writes(batch)), Answer::Batched(result)) => {
+                self.on_writes(batch, [result])
+            }
+            (Some(InFlight::Writes(batch)), Answer::Chained(results)) => {
+                self.on_writes(batch, results)
+            }
+            (Some(InFlight::Types(batch)), Answer::Viewed(view)) => {
+                self.reply_to_writes(batch, view.ok())
+            }
             (Some(InFlight::OverQuota(batch, error)), Answer::Viewed(view)) => {
                 self.send_what_fits(batch, error, view.ok())
             }
-            (Some(InFlight::View(queue, ids)), Answer::Viewed(view)) => self.on_view(queue, ids, view),
+            (Some(InFlight::View(queue, ids)), Answer::Viewed(view)) => {
+                self.on_view(queue, ids, view)
+            }
             (Some(InFlight::Commit(commit)), Answer::Batched(result)) => {
                 self.commits.finished.push_back((commit, alloc::vec![result]))
             }
@@ -396,12 +420,20 @@ impl Server {
             (Some(InFlight::Listings(attempt)), Answer::Updates(watched)) => {
                 self.on_updates(attempt, watched)
             }
-            (Some(InFlight::Reservation), Answer::Batched(_)) => self.reservations.is_asking = false,
+            (Some(InFlight::Reservation), Answer::Batched(_)) => {
+                self.reservations.is_asking = false
+            }
             (Some(InFlight::Turn), Answer::Viewed(view)) => self.on_turn(view.ok()),
-            (Some(InFlight::Flush(id, flush)), Answer::Batched(result)) => self.on_flush(id, flush, result),
+            (Some(InFlight::Flush(id, flush)), Answer::Batched(result)) => {
+                self.on_flush(id, flush, result)
+            }
             (Some(InFlight::Job(id)), Answer::Ran(result)) => self.on_job(id, result),
-            (Some(InFlight::Relisting(attempt)), Answer::Ran(result)) => self.on_relisting(attempt, result),
-            (Some(InFlight::Journal), Answer::Journal(page)) => self.deliveries.add_page(request, page),
+            (Some(InFlight::Relisting(attempt)), Answer::Ran(result)) => {
+                self.on_relisting(attempt, result)
+            }
+            (Some(InFlight::Journal), Answer::Journal(page)) => {
+                self.deliveries.add_page(request, page)
+            }
             (Some(InFlight::Probe), Answer::Viewed(view)) => self.on_probe(view.is_ok()),
             (Some(InFlight::Members), Answer::Members(members)) => {
                 members.into_iter().for_each(|members| self.sentinel.compare(members))
@@ -420,7 +452,10 @@ impl Server {
     }
 
     fn ask_chain(&mut self, links: Vec<Batch>, purpose: InFlight) {
-        self.ask(<[Batch; 1]>::try_from(links).map_or_else(Ask::Chain, |[batch]| Ask::Batch(batch)), purpose);
+        self.ask(
+            <[Batch; 1]>::try_from(links).map_or_else(Ask::Chain, |[batch]| Ask::Batch(batch)),
+            purpose,
+        );
     }
 
     fn ask(&mut self, ask: Ask, purpose: InFlight) -> RequestId {
@@ -461,7 +496,8 @@ impl Server {
     /// Ends a connection at once, and drops what its client has not read.
     fn abort(&mut self, id: ClientId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
-        (connection.unread, connection.is_closing, connection.was_aborted) = (BytesMut::new(), true, true);
+        (connection.unread, connection.is_closing, connection.was_aborted) =
+            (BytesMut::new(), true, true);
         (connection.unwritten, connection.changes) = (Unwritten::default(), None);
         self.answered.push(id);
         self.measure(id);
@@ -470,17 +506,21 @@ impl Server {
     /// Aborts the connection of a client that takes too much memory.
     fn give_up(&mut self, id: ClientId, why: &str) {
         let Some(connection) = self.connections.get(&id) else { return };
-        let (waiting, unread, address) =
-            (connection.parser.len(), connection.unread.len(), &connection.session.endpoints.client);
+        let (waiting, unread, address) = (
+            connection.parser.len(),
+            connection.unread.len(),
+            &connection.session.endpoints.client,
+        );
         log!(
             warn,
-            "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
+            "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests \
+             wait, and {unread} of answers)"
         );
         self.abort(id);
     }
 
-    /// Begins to make room after a refusal. A socket reports room only when much of its buffer is free, so a slow reader can seem
-    /// stalled. A write to each socket tells the two apart.
+    /// Begins to make room after a refusal. A socket reports room only when much of its buffer is
+    /// free, so a slow reader can seem stalled. A write to each socket tells the two apart.
     #[cold]
     fn find_suspects(&mut self) {
         for (id, connection) in
@@ -499,12 +539,17 @@ impl Server {
     fn give_up_suspects(&mut self) {
         for id in core::mem::take(&mut self.suspects) {
             if self.connections.get(&id).is_some_and(|connection| connection.is_stalled(self.now)) {
-                self.give_up(id, "holds memory that others lack, and for 30 s has neither read nor finished its request or MULTI");
+                self.give_up(
+                    id,
+                    "holds memory that others lack, and for 30 s has neither read nor finished \
+                     its request or MULTI",
+                );
             }
         }
     }
 
-    /// Notes how much memory a client takes, and whether it has to read before anything else can happen.
+    /// Notes how much memory a client takes, and whether it has to read before anything else can
+    /// happen.
     fn measure(&mut self, id: ClientId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let memory = connection.bytes();
@@ -512,8 +557,8 @@ impl Server {
         let since = connection.stalled_since.unwrap_or(self.now);
         connection.stalled_since = connection.waits_for_client().then_some(since);
         let has_room = self.buffered <= self.shared.settings.buffer_bytes();
-        let goes_on =
-            !connection.is_closing && (!connection.must_read_first() || connection.wants_input(has_room));
+        let goes_on = !connection.is_closing
+            && (!connection.must_read_first() || connection.wants_input(has_room));
         if goes_on || connection.unread.is_empty() {
             self.blocked.remove(&id);
         } else {

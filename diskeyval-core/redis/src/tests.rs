@@ -1,7 +1,7 @@
 //! Replies are compared with those of a real Redis, which are recorded in `tests/`.
 //!
-//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add `--test-threads 1`, and
-//! name the tests of its version).
+//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add
+//! `--test-threads 1`, and name the tests of its version).
 //! **It loses all its keys.** With `UPDATE=1` as well, the files are written anew.
 
 mod contention;
@@ -73,7 +73,10 @@ fn step(local: &mut LocalRedis) {
 }
 
 fn set_clock(local: &mut LocalRedis, millis: u64) {
-    local.server.set_time(Instant::ZERO + Duration::from_millis(millis), Duration::from_secs(1_800_000_000));
+    local.server.set_time(
+        Instant::ZERO + Duration::from_millis(millis),
+        Duration::from_secs(1_800_000_000),
+    );
 }
 
 fn typed(line: &str) -> Words {
@@ -101,7 +104,8 @@ fn read_reply(from: &mut impl BufRead, reply: &mut Vec<u8>) {
     let start = reply.len();
     from.read_until(b'\n', reply).expect("a reply");
     let head = reply[start..].trim_ascii_end().to_vec();
-    let count: i64 = head.get(1..).and_then(|text| std::str::from_utf8(text).ok()?.parse().ok()).unwrap_or(0);
+    let count: i64 =
+        head.get(1..).and_then(|text| std::str::from_utf8(text).ok()?.parse().ok()).unwrap_or(0);
     let parts = match head.first() {
         Some(b'$' | b'=') if count >= 0 => {
             let mut text = vec![0; usize::try_from(count).expect("a length") + 2];
@@ -124,7 +128,8 @@ fn replies(line: &str) -> usize {
     }
 }
 
-/// A request, with what Redis replies in each version, and what a node replies if that is another reply on purpose.
+/// A request, with what Redis replies in each version, and what a node replies if that is another
+/// reply on purpose.
 struct Recorded {
     request: String,
     replies: [String; 2],
@@ -198,9 +203,11 @@ fn comparisons_reply_as_in_redis_8() {
 
 #[test]
 fn a_lock_that_has_passed_on_since_it_was_read_is_neither_renewed_nor_released() {
-    for (line, reply) in
-        [("SET k a IFEQ a PX 9000", "$-1\r\n"), ("DELIFEQ k a", ":0\r\n"), ("DELEX k IFEQ a", ":0\r\n")]
-    {
+    for (line, reply) in [
+        ("SET k a IFEQ a PX 9000", "$-1\r\n"),
+        ("DELIFEQ k a", ":0\r\n"),
+        ("DELEX k IFEQ a", ":0\r\n"),
+    ] {
         let mut local = LocalRedis::default();
         ask(&mut local, &request("SET k a NX PX 9000"));
         local.server.receive(CLIENT, &request(line));
@@ -234,7 +241,12 @@ fn compare_with_redis(file: &str) {
             }
         }
     }
-    assert!(differences.is_empty(), "{} differences:\n{}", differences.len(), differences.join("\n"));
+    assert!(
+        differences.is_empty(),
+        "{} differences:\n{}",
+        differences.len(),
+        differences.join("\n")
+    );
 }
 
 /// Writes that go straight into a batch must do what the same command does after reading.
@@ -255,7 +267,9 @@ fn a_command_does_the_same_in_a_transaction() {
             let view = local.store.view();
             let expiry = |key: &Bytes| view.expires_in(key).map(|left| left.as_secs());
             let pairs = view.pairs(&diskeyval_proto::KeyRange::all());
-            pairs.map(|(key, found)| (key.to_bytes(), found.to_bytes(), expiry(&key.to_bytes()))).collect()
+            pairs
+                .map(|(key, found)| (key.to_bytes(), found.to_bytes(), expiry(&key.to_bytes())))
+                .collect()
         };
         assert_eq!(keys(&plain), keys(&queued), "{line}");
         compared += 1;
@@ -322,8 +336,9 @@ fn reads_and_writes_in_turn_share_their_rounds() {
         .flat_map(|number| [request(&format!("SET n {number}")), request("GET n")])
         .flatten()
         .collect();
-    let expected: String =
-        (0..1000_u64).map(|number| format!("+OK\r\n${}\r\n{number}\r\n", number.to_string().len())).collect();
+    let expected: String = (0..1000_u64)
+        .map(|number| format!("+OK\r\n${}\r\n{number}\r\n", number.to_string().len()))
+        .collect();
     assert!(ask(&mut local, &pairs) == expected, "in their order");
     assert!(local.asked < 10, "{} rounds for 2000 requests", local.asked);
 }
@@ -393,7 +408,8 @@ fn limits_and_types_give_the_same_errors_on_every_path() {
         &["GETSET k v", &format!("GET {long_key}")],
     ] {
         let (mut apart, mut together) = (LocalRedis::default(), LocalRedis::default());
-        let replies: String = lines.iter().map(|line| ask_as(&mut apart, CLIENT, &[line])).collect();
+        let replies: String =
+            lines.iter().map(|line| ask_as(&mut apart, CLIENT, &[line])).collect();
         assert_eq!(ask_as(&mut together, CLIENT, lines), replies);
     }
     let mut local = LocalRedis::default();
@@ -404,7 +420,10 @@ fn limits_and_types_give_the_same_errors_on_every_path() {
 #[test]
 fn a_revision_is_that_of_the_last_change() {
     let mut local = LocalRedis::default();
-    assert_eq!(ask_as(&mut local, CLIENT, &["REVISION k", "SET k v", "REVISION k"]), "$-1\r\n+OK\r\n:3\r\n");
+    assert_eq!(
+        ask_as(&mut local, CLIENT, &["REVISION k", "SET k v", "REVISION k"]),
+        "$-1\r\n+OK\r\n:3\r\n"
+    );
     let replies = ask_as(&mut local, CLIENT, &["MULTI", "SET k w", "REVISION k", "EXEC"]);
     assert!(replies.contains("+OK\r\n-ERR the key gets its revision when"), "{replies}");
 }
@@ -412,8 +431,11 @@ fn a_revision_is_that_of_the_last_change() {
 #[test]
 fn commands_of_the_connection_take_effect_with_their_transaction() {
     let mut local = LocalRedis::default();
-    let replies =
-        ask_as(&mut local, CLIENT, &["MULTI", "CLIENT SETNAME a", "SET k v", "CLIENT LIST", "EXEC"]);
+    let replies = ask_as(
+        &mut local,
+        CLIENT,
+        &["MULTI", "CLIENT SETNAME a", "SET k v", "CLIENT LIST", "EXEC"],
+    );
     assert!(replies.contains(" name=a "), "{replies}");
     let too_many: String = (0..1025).map(|key| format!(" k{key} v")).collect();
     let mut local = spacious();
@@ -470,8 +492,17 @@ fn a_request_can_change_1024_keys() {
 #[test]
 fn a_transaction_lists_the_keys_of_the_moment_of_its_commit() {
     let mut local = LocalRedis::default();
-    let requests =
-        ["MULTI", "SET mine 1", "DBSIZE", "KEYS *", "SCAN 0", "DEL mine", "RANDOMKEY", "SET mine 2", "EXEC"];
+    let requests = [
+        "MULTI",
+        "SET mine 1",
+        "DBSIZE",
+        "KEYS *",
+        "SCAN 0",
+        "DEL mine",
+        "RANDOMKEY",
+        "SET mine 2",
+        "EXEC",
+    ];
     local.server.receive(CLIENT, &requests.map(request).concat());
     let view = local.server.work();
     _ = local.write([Op::set("first", "1"), Op::set("gone", "1")].into());
@@ -493,9 +524,10 @@ fn of_two_transactions_that_add_a_key_and_count_one_sees_the_other() {
     let mut local = LocalRedis::default();
     let ids = [CLIENT, connect(&mut local, 8)];
     for id in ids {
-        local
-            .server
-            .receive(id, &["MULTI", &format!("SET {} 1", id.0), "DBSIZE", "EXEC"].map(request).concat());
+        local.server.receive(
+            id,
+            &["MULTI", &format!("SET {} 1", id.0), "DBSIZE", "EXEC"].map(request).concat(),
+        );
     }
     let counts = ids.map(|id| ask_as(&mut local, id, &[]).lines().last().map(String::from));
     assert_eq!(counts, [Some(":1".into()), Some(":2".into())]);
@@ -505,10 +537,14 @@ fn of_two_transactions_that_add_a_key_and_count_one_sees_the_other() {
     _ = local.write(Op::set("other", "1").into());
     step(&mut local);
     let (number, _) = local.server.work().remove(0);
-    local
-        .server
-        .answered(number, Answer::Updates(Ok(diskeyval_proto::Watched::Gap { view: local.store.view() })));
-    assert!(ask_as(&mut local, CLIENT, &[]).contains("*2\r\n+OK\r\n-ERR the transaction has taken effect"));
+    local.server.answered(
+        number,
+        Answer::Updates(Ok(diskeyval_proto::Watched::Gap { view: local.store.view() })),
+    );
+    assert!(
+        ask_as(&mut local, CLIENT, &[])
+            .contains("*2\r\n+OK\r\n-ERR the transaction has taken effect")
+    );
 }
 
 #[test]
@@ -519,7 +555,12 @@ fn a_key_expires_at_the_time_that_was_set() {
         (&[format!("SET k v PXAT {end}")][..], 100_000),
         (&["SET k v".into(), format!("PEXPIREAT k {end}")], 99_000),
         (
-            &["SET k v".into(), format!("GETEX k PXAT {end}"), "RENAME k j".into(), "RENAME j k".into()],
+            &[
+                "SET k v".into(),
+                format!("GETEX k PXAT {end}"),
+                "RENAME k j".into(),
+                "RENAME j k".into(),
+            ],
             98_000,
         ),
     ] {
@@ -574,7 +615,8 @@ fn info_replication_and_sentinel_need_a_majority() {
 #[test]
 fn a_connection_chooses_how_it_reads() {
     let mut local = LocalRedis::default();
-    for (word, read) in [("LEASE", Read::Lease), ("LOCAL", Read::Local), ("LINEARIZABLE", Read::Linearizable)]
+    for (word, read) in
+        [("LEASE", Read::Lease), ("LOCAL", Read::Local), ("LINEARIZABLE", Read::Linearizable)]
     {
         expect(&mut local, &[(&format!("CLIENT READS {word}"), "+OK")]);
         for (line, expected) in [("GET k", read), ("GETDEL k", Read::Linearizable)] {

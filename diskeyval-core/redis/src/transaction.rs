@@ -1,7 +1,8 @@
 //! A transaction: the keys as one client sees them on a view, with its read set and its write set.
 //!
-//! One transaction serves the next requests of a client's pipeline. Each request is kept or undone as a whole. A transaction
-//! has one update for each key, so it ends before a request that changes a key again.
+//! One transaction serves the next requests of a client's pipeline. Each request is kept or undone
+//! as a whole. A transaction has one update for each key, so it ends before a request that changes
+//! a key again.
 
 mod chain;
 mod delta;
@@ -56,15 +57,18 @@ pub(crate) struct Transaction<'t> {
     changes: usize,
     /// The number of keys, once a command has asked for it.
     count: Option<Count>,
-    /// Whether this request has read more keys than a commit can check. The read set lacks the later ones.
+    /// Whether this request has read more keys than a commit can check. The read set lacks the
+    /// later ones.
     has_read_too_many: bool,
     /// How many bytes edits have copied.
     pub(crate) copied: usize,
     /// Whether a request has asked when a key expires.
     pub(crate) has_read_expiry: bool,
-    /// Whether the transaction has used keys that earlier transactions have changed, or has to follow one.
+    /// Whether the transaction has used keys that earlier transactions have changed, or has to
+    /// follow one.
     pub(crate) depends_on_others: bool,
-    /// Whether this request has changed a key that an earlier request of the transaction has changed.
+    /// Whether this request has changed a key that an earlier request of the transaction has
+    /// changed.
     pub(crate) changes_again: bool,
     /// How often this request has listed keys. No read set covers a list.
     pub(crate) listings: usize,
@@ -82,7 +86,11 @@ pub(crate) struct WatchedKey {
 }
 
 impl<'t> Transaction<'t> {
-    pub(crate) fn new(view: &'t View, uncommitted: &'t Uncommitted, limits: Limits) -> Transaction<'t> {
+    pub(crate) fn new(
+        view: &'t View,
+        uncommitted: &'t Uncommitted,
+        limits: Limits,
+    ) -> Transaction<'t> {
         Transaction {
             view,
             limits,
@@ -116,7 +124,8 @@ impl<'t> Transaction<'t> {
         self.set.entries.get(key).cloned().unwrap_or_default()
     }
 
-    /// Returns the value of a key from before this transaction, and notes in its entry that the commit has to check it.
+    /// Returns the value of a key from before this transaction, and notes in its entry that the
+    /// commit has to check it.
     fn read(&self, key: &[u8], entry: &mut Entry) -> Option<Bytes> {
         if let Some(changed) = self.uncommitted.get(key) {
             entry.access.read = Some(changed.value.as_ref().map(|_| PREDECESSOR));
@@ -143,7 +152,8 @@ impl<'t> Transaction<'t> {
 
     /// Replaces or removes the entry of a key. Returns the former entry.
     fn replace(&mut self, key: &Bytes, next: Option<Entry>) -> Option<Entry> {
-        let has_change = |entry: &Option<Entry>| usize::from(entry.as_ref().is_some_and(Entry::has_change));
+        let has_change =
+            |entry: &Option<Entry>| usize::from(entry.as_ref().is_some_and(Entry::has_change));
         self.changes += has_change(&next);
         if self.count.is_some() {
             self.recount(key, next.as_ref());
@@ -185,9 +195,9 @@ impl<'t> Transaction<'t> {
         let exists = self.get(key).is_some();
         if exists && self.is_changed(key) {
             self.lacks_revision = true;
-            return Err(
-                "ERR the key gets its revision when this request commits: ask in a later request".into()
-            );
+            return Err("ERR the key gets its revision when this request commits: ask in a later \
+                        request"
+                .into());
         }
         Ok(self.view.find(key).map(|found| found.revision).filter(|_| exists))
     }
@@ -210,7 +220,8 @@ impl<'t> Transaction<'t> {
         }
     }
 
-    /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire, or is absent.
+    /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire,
+    /// or is absent.
     pub(crate) fn expires_in(&mut self, key: &Bytes) -> Option<Duration> {
         self.has_read_expiry = true;
         let mut expiry = match self.change_of(key) {
@@ -224,7 +235,9 @@ impl<'t> Transaction<'t> {
         match expiry {
             Expiry::After(ttl) => Some(ttl),
             // The store lets a key live a millisecond longer than it was asked to.
-            Expiry::Keep => Some(self.view.expires_in(key)?.saturating_sub(Duration::from_millis(1))),
+            Expiry::Keep => {
+                Some(self.view.expires_in(key)?.saturating_sub(Duration::from_millis(1)))
+            }
             _ => None,
         }
     }
@@ -284,7 +297,9 @@ impl<'t> Transaction<'t> {
             let mut entry = self.entry(key);
             self.note_change(&mut entry, false);
             let changed = self.uncommitted.get(key);
-            if changed.map_or_else(|| self.view.find(key).is_none(), |changed| changed.value.is_none()) {
+            if changed
+                .map_or_else(|| self.view.find(key).is_none(), |changed| changed.value.is_none())
+            {
                 // By this condition, the commit says that the key came and went.
                 entry.access.read = Some(None);
             }
@@ -305,12 +320,13 @@ impl<'t> Transaction<'t> {
         self.changes > 0 || self.depends_on_others
     }
 
-    /// Refuses to go on with a request whose changes no commit would take, before they fill the memory.
+    /// Refuses to go on with a request whose changes no commit would take, before they fill the
+    /// memory.
     pub(crate) fn check_memory(&self) -> Result<(), Failure> {
         match self.needs_commit() && self.set.bytes > 2 * self.limits.max_batch() {
-            true => {
-                Err("ERR the keys and changes of the request take too many bytes: change less at once".into())
-            }
+            true => Err("ERR the keys and changes of the request take too many bytes: change \
+                         less at once"
+                .into()),
             false => Ok(()),
         }
     }
@@ -321,9 +337,17 @@ impl<'t> Transaction<'t> {
         if !self.needs_commit() {
             Ok(())
         } else if self.has_read_too_many {
-            Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has more with those that it reads").into())
+            Err(format!(
+                "ERR a request can change {MAX_OPERATIONS} keys, and this one has more with those \
+                 that it reads"
+            )
+            .into())
         } else if keys > MAX_OPERATIONS {
-            Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with those that it reads").into())
+            Err(format!(
+                "ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with \
+                 those that it reads"
+            )
+            .into())
         } else if is_shared && !self.set.size().can_be_shared(self.limits) {
             // The node checks the bytes of a single request itself.
             Err("ERR the changes take too many bytes".into())
@@ -374,7 +398,8 @@ impl Transaction<'_> {
         Savepoint { undo_log: self.undo_log.len(), events: self.set.events.len() }
     }
 
-    /// Ends a script. The changes of a failed one are undone. Its reads stay in the read set, since the error depends on them.
+    /// Ends a script. The changes of a failed one are undone. Its reads stay in the read set, since
+    /// the error depends on them.
     pub(crate) fn end_script(&mut self, start: &Savepoint, has_failed: bool) {
         // The places in the undo log change below.
         self.restore_undo_log();
@@ -394,7 +419,8 @@ impl Transaction<'_> {
             let changed = self.set.entries.values_mut().filter(|entry| entry.has_change());
             changed.for_each(|entry| entry.access.read = None);
         }
-        // The request needs only the first version of each entry. Many scripts could keep one each of a large value.
+        // The request needs only the first version of each entry. Many scripts could keep one each
+        // of a large value.
         let mut own = self.undo_log.split_off(start.undo_log);
         own.retain(|(_, former)| {
             former.as_ref().is_none_or(|former| former.savepoint < self.first_savepoint)

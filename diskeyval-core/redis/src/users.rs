@@ -26,9 +26,9 @@ pub(crate) struct User {
 
 impl User {
     pub(crate) fn may(&self, name: &[u8], writes: bool) -> bool {
-        self.rights
-            .iter()
-            .any(|(prefix, may_write)| name.starts_with(prefix.as_bytes()) && (*may_write || !writes))
+        self.rights.iter().any(|(prefix, may_write)| {
+            name.starts_with(prefix.as_bytes()) && (*may_write || !writes)
+        })
     }
 
     pub(crate) fn only_reads(&self) -> bool {
@@ -64,10 +64,14 @@ impl Users {
 
     /// Adds the default user, with all rights.
     pub fn add_default(&mut self, password: String) -> Result<(), String> {
-        let user =
-            User { name: DEFAULT.into(), passwords: vec![password], rights: vec![(String::new(), true)] };
+        let user = User {
+            name: DEFAULT.into(),
+            passwords: vec![password],
+            rights: vec![(String::new(), true)],
+        };
         self.add(user).map_err(|_| {
-            "it defines the user `default`, which has a password already: remove one of the two".into()
+            "it defines the user `default`, which has a password already: remove one of the two"
+                .into()
         })
     }
 

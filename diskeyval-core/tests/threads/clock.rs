@@ -1,6 +1,7 @@
 //! Simulated time, and timed waits: those of shuttle never time out.
 //!
-//! A thread advances the time to the next timeout. The scheduler runs it when all other threads are blocked, and sometimes earlier.
+//! A thread advances the time to the next timeout. The scheduler runs it when all other threads are
+//! blocked, and sometimes earlier.
 
 use std::cell::RefCell;
 use std::ops::{Add, Deref};
@@ -49,7 +50,8 @@ pub(crate) fn during(scenario: fn()) {
     join(clock);
 }
 
-/// Expires the next timer. That stays until its waiter has woken, so a notification that comes too early is repeated.
+/// Expires the next timer. That stays until its waiter has woken, so a notification that comes too
+/// early is repeated.
 fn tick() {
     let next = CLOCK.with_borrow(|clock| clock.timers.iter().min_by_key(|timer| timer.at).cloned());
     let Some(timer) = next else { return thread::park() };
@@ -101,7 +103,8 @@ impl Condvar {
         Condvar::default()
     }
 
-    /// Waits for a notification or for the timeout. The result does not say which: the caller reads the clock.
+    /// Waits for a notification or for the timeout. The result does not say which: the caller reads
+    /// the clock.
     pub(crate) fn wait_timeout<'a, T>(
         &self,
         guard: MutexGuard<'a, T>,

@@ -1,5 +1,5 @@
-//! A model of the driver, around the engine of a single node. It calls the inbox, the local reads and the notifier in the order of
-//! `host/src/driver/turns.rs` and `host/src/adapter/driver.rs`.
+//! A model of the driver, around the engine of a single node. It calls the inbox, the local reads
+//! and the notifier in the order of `host/src/driver/turns.rs` and `host/src/adapter/driver.rs`.
 
 use std::io;
 use std::time::Duration;
@@ -57,7 +57,8 @@ pub(crate) struct Driving {
 
 impl Driving {
     pub(crate) fn new(shared: Arc<Shared>) -> Driving {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+        let settings =
+            Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
         let mut engine = Engine::open(settings, Seed::from_u64(1));
         engine.turn(Instant::ZERO).end().for_each(drop);
         Driving { engine, tickets: Tickets::default(), shared, has_ended: false }
@@ -126,7 +127,9 @@ impl Driving {
                     Input::Ask { ticket: self.tickets.issue(reply), request, budget }
                 }
                 InboxMessage::Listen { changes } => Input::Listen { changes },
-                InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } | InboxMessage::Retire => {
+                InboxMessage::Certificates { .. }
+                | InboxMessage::Tell { .. }
+                | InboxMessage::Retire => {
                     unreachable!("none is sent")
                 }
             });
@@ -138,7 +141,10 @@ impl Driving {
                     if matches!(answer, Answer::Stopped) {
                         end = Some(StopReason::Stopped);
                     }
-                    answers.push((self.tickets.redeem(ticket).expect("a ticket is answered once"), answer));
+                    answers.push((
+                        self.tickets.redeem(ticket).expect("a ticket is answered once"),
+                        answer,
+                    ));
                 }
                 Effect::Event(event) => events.push(event),
                 other => unreachable!("a single node without a disk has the effect {other:?}"),
@@ -147,14 +153,20 @@ impl Driving {
         inbox.local_reads.publish(|| self.engine.reader());
         if !events.is_empty() || !answers.is_empty() {
             let _delivering = inbox.local_reads.begin_delivery(self.engine.local_state());
-            hub.publish(&events, || answers.into_iter().for_each(|(reply, answer)| reply.0(Ok(answer))));
+            hub.publish(&events, || {
+                answers.into_iter().for_each(|(reply, answer)| reply.0(Ok(answer)))
+            });
         }
         end
     }
 
     pub(crate) fn finish(mut self, end: StopReason) {
         let Shared { inbox, hub, .. } = &*self.shared;
-        assert_eq!(self.tickets.all().count(), 0, "a single node answers in the turn of the request");
+        assert_eq!(
+            self.tickets.all().count(),
+            0,
+            "a single node answers in the turn of the request"
+        );
         hub.publish(&[], || inbox.end(&end));
         hub.close();
     }

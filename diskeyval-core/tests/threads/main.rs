@@ -1,9 +1,12 @@
-//! Runs the loans, the notifier, the inbox and the local reads under shuttle: a seed decides the order of the threads.
+//! Runs the loans, the notifier, the inbox and the local reads under shuttle: a seed decides the
+//! order of the threads.
 //!
-//! The source files of these parts are compiled here a second time, against the [`sync`] of this program. The engine is real, too.
-//! Polls, the clock, the turns of the driver and the Redis port are models. They have no heartbeat, so a lost wake-up is a deadlock.
+//! The source files of these parts are compiled here a second time, against the [`sync`] of this
+//! program. The engine is real, too. Polls, the clock, the turns of the driver and the Redis port
+//! are models. They have no heartbeat, so a lost wake-up is a deadlock.
 //!
-//! An argument selects the scenarios whose name contains it. `DISKEYVAL_SEEDS=FROM..TO` replaces their seeds.
+//! An argument selects the scenarios whose name contains it. `DISKEYVAL_SEEDS=FROM..TO` replaces
+//! their seeds.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "this program has no harness")]
 
@@ -27,7 +30,12 @@ mod scheduler;
 mod sync;
 
 #[path = "../../../diskeyval-mio/src"]
-#[expect(dead_code, unused_imports, unreachable_pub, reason = "the unit tests of these files are left out")]
+#[expect(
+    dead_code,
+    unused_imports,
+    unreachable_pub,
+    reason = "the unit tests of these files are left out"
+)]
 mod adapter {
     pub(crate) mod loan;
     pub(crate) mod notifier;
@@ -35,7 +43,12 @@ mod adapter {
 }
 
 #[path = "../../host/src/driver"]
-#[expect(dead_code, unused_imports, unreachable_pub, reason = "the unit tests of these files are left out")]
+#[expect(
+    dead_code,
+    unused_imports,
+    unreachable_pub,
+    reason = "the unit tests of these files are left out"
+)]
 mod host {
     pub(crate) mod inbox;
     pub(crate) mod local_reads;
@@ -124,7 +137,8 @@ fn run(&Scenario { name, run, seeds, must_reach }: &Scenario) {
         && let Some(missed) = must_reach.iter().find(|state| !reached.contains_key(*state))
     {
         eprintln!(
-            "test {name} ... FAILED: no seed reaches \"{missed}\". Change the scenario so that some do."
+            "test {name} ... FAILED: no seed reaches \"{missed}\". Change the scenario so that \
+             some do."
         );
         process::exit(101);
     }
@@ -132,7 +146,8 @@ fn run(&Scenario { name, run, seeds, must_reach }: &Scenario) {
     reached.iter().for_each(|(state, seeds)| println!("    {seeds:>6} seeds: {state}"));
 }
 
-/// Prints how to replay a failure, and ends the process: the notifier would catch a panic that unwinds through a callback.
+/// Prints how to replay a failure, and ends the process: the notifier would catch a panic that
+/// unwinds through a callback.
 fn fail(panic: &PanicHookInfo<'_>) {
     let (name, seed) = (RUNNING.get(), scheduler::seed());
     eprintln!("{panic}\n\ntest {name} ... FAILED with seed {seed}. To replay it:");
@@ -142,7 +157,8 @@ fn fail(panic: &PanicHookInfo<'_>) {
 
 fn chosen_seeds() -> Option<Range<u64>> {
     let text = env::var(SEEDS).ok()?;
-    let range = text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
+    let range =
+        text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
     if range.as_ref().is_none_or(Range::is_empty) {
         eprintln!("{SEEDS} is `{text}`: write a range that is not empty, such as 0..1000");
         process::exit(2);

@@ -1,4 +1,5 @@
-//! A node with its threads, and the calls of a program. All writes set one key, so its revision shows how recent a read is.
+//! A node with its threads, and the calls of a program. All writes set one key, so its revision
+//! shows how recent a read is.
 
 use std::time::Duration;
 
@@ -60,7 +61,8 @@ impl Node {
         spawn(name, move || run(&node))
     }
 
-    /// Asks the engine to stop, or makes the driver fail while the engine still serves. Does not block.
+    /// Asks the engine to stop, or makes the driver fail while the engine still serves. Does not
+    /// block.
     pub(crate) fn end(&self) {
         if one_in(3) {
             self.0.is_broken.store(true, Ordering::SeqCst);

@@ -1,4 +1,5 @@
-//! A model of two polls: that of the node, and that of the Redis port. The first can watch the second, edge-triggered as in epoll.
+//! A model of two polls: that of the node, and that of the Redis port. The first can watch the
+//! second, edge-triggered as in epoll.
 
 use std::task::Wake;
 use std::time::Duration;
@@ -23,7 +24,8 @@ struct Ready {
 }
 
 impl Polls {
-    /// Waits in the poll of the node. Returns `true` if nothing but the poll of the port has ended the wait.
+    /// Waits in the poll of the node. Returns `true` if nothing but the poll of the port has ended
+    /// the wait.
     pub(crate) fn wait(&self, span: Option<Duration>) -> bool {
         let has_events = |ready: &Ready| ready.node || ready.edge;
         let mut ready = self.node_changed.wait_until(lock(&self.ready), span, has_events);

@@ -52,8 +52,13 @@ impl Port {
 
 fn serve(node: &Node, commands: &Receiver<(Command, Sender<Revision>)>) {
     let mut wait_for_events = wait_of_port(node.0.clone());
-    let mut port =
-        PortWait { polls: node.0.polls.clone(), timeout: None, connections: 0, clients: 0, requests: 0 };
+    let mut port = PortWait {
+        polls: node.0.polls.clone(),
+        timeout: None,
+        connections: 0,
+        clients: 0,
+        requests: 0,
+    };
     let mut waiting: Option<(Instant, Sender<Revision>)> = None;
     loop {
         wait_for_events(&mut port).expect("the polls do not fail");

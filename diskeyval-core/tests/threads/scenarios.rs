@@ -1,4 +1,5 @@
-//! What the threads of a program do, and what must hold. In each scenario, every request has an answer and every thread ends.
+//! What the threads of a program do, and what must hold. In each scenario, every request has an
+//! answer and every thread ends.
 
 use diskeyval_core::{Limits, Refusal};
 use diskeyval_host::Notice;
@@ -43,7 +44,8 @@ const BORROWERS: &[&str] = if cfg!(target_os = "linux") {
     &[EVENTS_DRIVE, EVENTS_END]
 };
 
-/// Three threads send bursts of writes to a small inbox. The first thread that has all its answers ends the node.
+/// Three threads send bursts of writes to a small inbox. The first thread that has all its answers
+/// ends the node.
 fn the_inbox_keeps_the_order_of_requests_and_loses_none() {
     let mut limits = Limits::default();
     (limits.max_writes, limits.max_reads) = (3, 1);
@@ -62,7 +64,8 @@ fn the_inbox_keeps_the_order_of_requests_and_loses_none() {
     threads.join();
 }
 
-/// A read shows at least the latest revision that any thread had written or read when it began, and is refused after the end.
+/// A read shows at least the latest revision that any thread had written or read when it began, and
+/// is refused after the end.
 fn local_reads_never_go_back() {
     fn read(node: &Node, seen: &AtomicU64) {
         let before = seen.load(Ordering::SeqCst);
@@ -78,11 +81,13 @@ fn local_reads_never_go_back() {
         node.client(name, move |node| {
             for _ in 0..6 {
                 if one_in(steps_per_write) {
-                    let ((sender, done), inner, seen) = (mpsc::channel(), node.clone(), seen.clone());
+                    let ((sender, done), inner, seen) =
+                        (mpsc::channel(), node.clone(), seen.clone());
                     node.write_inline(move |written| {
                         seen.fetch_max(written.expect("the node serves"), Ordering::SeqCst);
                         _ = sender.send(());
-                        // On the thread of the driver, a read that asked the driver would never end.
+                        // On the thread of the driver, a read that asked the driver would never
+                        // end.
                         read(&inner, &seen);
                     });
                     wait(&done);
@@ -97,7 +102,8 @@ fn local_reads_never_go_back() {
     assert_eq!(node.read(), Err(Refusal::Stopped), "a read after the end");
 }
 
-/// A subscriber receives changes in order, none from before its subscription, and each before the callback of its write.
+/// A subscriber receives changes in order, none from before its subscription, and each before the
+/// callback of its write.
 ///
 /// Two threads subscribe, write and unsubscribe. The first that has finished ends the node.
 fn the_notifier_reports_a_change_before_its_answer() {
@@ -109,7 +115,11 @@ fn the_notifier_reports_a_change_before_its_answer() {
         let subscriber = move |notice: &Notice| {
             let Some(change) = notice.change() else { return };
             let before = latest.swap(change.revision, Ordering::SeqCst);
-            assert!(before < change.revision, "revision {} is reported after {before}", change.revision);
+            assert!(
+                before < change.revision,
+                "revision {} is reported after {before}",
+                change.revision
+            );
         };
         node.0.inbox.listen(true);
         let id = node.0.hub.add_function(Box::new(subscriber), None);
@@ -119,7 +129,10 @@ fn the_notifier_reports_a_change_before_its_answer() {
             let (sender, reported) = (sender.clone(), reported.clone());
             node.write_then(move |written| {
                 let is_reported = |revision: &u64| *revision <= reported.load(Ordering::SeqCst);
-                assert!(written.iter().all(is_reported), "{written:?} is answered before its change");
+                assert!(
+                    written.iter().all(is_reported),
+                    "{written:?} is answered before its change"
+                );
                 _ = sender.send(written);
             });
         }
@@ -144,7 +157,8 @@ fn the_notifier_reports_a_change_before_its_answer() {
     threads.join();
 }
 
-/// The owner of the driver would take it back after a lost wake-up, and hide it. So no request may need a timeout here.
+/// The owner of the driver would take it back after a lost wake-up, and hide it. So no request may
+/// need a timeout here.
 fn no_answer_waits_for_the_timeout_of_a_loan() {
     lend_the_driver(false);
 }
@@ -154,7 +168,8 @@ fn a_borrower_that_blocks_does_not_stop_the_node() {
     lend_the_driver(true);
 }
 
-/// A program writes with callbacks, or a Redis client writes, or both. The requests of one can hide a lost wake-up of the other.
+/// A program writes with callbacks, or a Redis client writes, or both. The requests of one can hide
+/// a lost wake-up of the other.
 fn lend_the_driver(may_block: bool) {
     let (node, threads) = Node::start(&Limits::default());
     let port = Port::open(&node);
@@ -199,7 +214,10 @@ fn write_with_callback(node: &Node, may_block: bool) -> Receiver<Revision> {
         let inner = node.clone();
         node.write_then(move |written| {
             if let (Ok(written), Ok(read)) = (&written, inner.read()) {
-                assert!(read >= *written, "a callback reads revision {read} after its write of {written}");
+                assert!(
+                    read >= *written,
+                    "a callback reads revision {read} after its write of {written}"
+                );
             }
             _ = sender.send(written);
         });
@@ -238,7 +256,10 @@ fn write_until_the_end(node: &Node, may_block: bool, write: impl Fn() -> Receive
 fn wait_promptly<T>(may_block: bool, wait: impl FnOnce() -> T) -> T {
     let before = stalls();
     let result = wait();
-    assert!(may_block || stalls() == before, "all threads were blocked until a timeout: a wake-up is lost");
+    assert!(
+        may_block || stalls() == before,
+        "all threads were blocked until a timeout: a wake-up is lost"
+    );
     result
 }
 
@@ -253,8 +274,15 @@ impl WriteOrder {
     fn add(&mut self, answer: Revision) {
         match answer {
             Ok(revision) => {
-                assert!(!self.has_ended, "a write succeeds after the node has refused one for its end");
-                assert!(revision > self.last, "a write has revision {revision} after {}", self.last);
+                assert!(
+                    !self.has_ended,
+                    "a write succeeds after the node has refused one for its end"
+                );
+                assert!(
+                    revision > self.last,
+                    "a write has revision {revision} after {}",
+                    self.last
+                );
                 self.last = revision;
             }
             Err(Refusal::Overloaded { .. }) => reach(OVERLOADED),

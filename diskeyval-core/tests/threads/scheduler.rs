@@ -1,6 +1,7 @@
 //! Chooses the thread that takes the next step. One seed is one run of a scenario.
 //!
-//! Shuttle runs all threads of a scenario on one thread of the system, so the `thread_local!` of std holds the state of a run.
+//! Shuttle runs all threads of a scenario on one thread of the system, so the `thread_local!` of
+//! std holds the state of a run.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +33,8 @@ pub(crate) fn explore(seeds: Range<u64>, scenario: fn()) -> BTreeMap<&'static st
     config.max_steps = MaxSteps::FailAfter(MAX_STEPS);
     // Shuttle would warn that it treats every ordering of an atomic as `SeqCst`.
     config.silence_warnings = true;
-    Runner::new(Seeded { seeds, order: Order::new(0) }, config).run(move || clock::during(scenario));
+    Runner::new(Seeded { seeds, order: Order::new(0) }, config)
+        .run(move || clock::during(scenario));
     let mut counts = BTreeMap::new();
     REACHED.take().into_iter().for_each(|(state, _)| *counts.entry(state).or_default() += 1);
     counts
@@ -48,7 +50,8 @@ pub(crate) fn reach(state: &'static str) {
     REACHED.with_borrow_mut(|reached| reached.insert((state, seed())));
 }
 
-/// Returns a number that grows whenever all threads are blocked, so that only a timeout lets the run continue.
+/// Returns a number that grows whenever all threads are blocked, so that only a timeout lets the
+/// run continue.
 pub(crate) fn stalls() -> u64 {
     STALLS.get()
 }
@@ -79,8 +82,8 @@ struct Seeded {
     order: Order,
 }
 
-/// The order of the threads in one run. Threads have very different speeds, which change: a uniform choice would almost never
-/// hold one thread between two steps while another takes fifty.
+/// The order of the threads in one run. Threads have very different speeds, which change: a uniform
+/// choice would almost never hold one thread between two steps while another takes fifty.
 struct Order {
     random: RandomDataSource,
     /// The relative speed of each thread.
@@ -93,8 +96,12 @@ struct Order {
 
 impl Order {
     fn new(seed: u64) -> Order {
-        let mut order =
-            Order { random: RandomDataSource::initialize(seed), weights: [1; 16], period: 1, timeouts: 1 };
+        let mut order = Order {
+            random: RandomDataSource::initialize(seed),
+            weights: [1; 16],
+            period: 1,
+            timeouts: 1,
+        };
         order.period = 4 << order.below(6);
         order.timeouts = 4 << (2 * order.below(6));
         order
@@ -106,7 +113,8 @@ impl Order {
 
     fn choose(&mut self, tasks: &[&Task]) -> Option<TaskId> {
         // Shuttle also offers parked threads, for a spurious wake-up.
-        let runnable = tasks.iter().filter(|task| task.runnable()).map(|task| usize::from(task.id()));
+        let runnable =
+            tasks.iter().filter(|task| task.runnable()).map(|task| usize::from(task.id()));
         let threads = runnable.clone().filter(|id| *id != CLOCK);
         if self.below(self.period) == 0 {
             self.weights = self.weights.map(|_| 1 << (3 * self.below(4)));

@@ -1,4 +1,5 @@
-//! Replaces the modules `sync` of `diskeyval-host` and `diskeyval-mio`. At each use of a lock or an atomic, another thread may run.
+//! Replaces the modules `sync` of `diskeyval-host` and `diskeyval-mio`. At each use of a lock or an
+//! atomic, another thread may run.
 
 use std::cell::RefCell;
 pub(crate) use std::sync::{Arc, OnceLock, PoisonError};

@@ -16,7 +16,9 @@ pub(crate) fn test_modules(path: &str, text: &str) -> Vec<String> {
     lines
         .windows(2)
         .filter(|pair| is_test_attribute(pair[0]))
-        .filter_map(|pair| pair[1].trim_start_matches("pub(crate) ").strip_prefix("mod ")?.strip_suffix(';'))
+        .filter_map(|pair| {
+            pair[1].trim_start_matches("pub(crate) ").strip_prefix("mod ")?.strip_suffix(';')
+        })
         .map(|module| format!("{folder}/{module}"))
         .collect()
 }
@@ -67,7 +69,9 @@ fn blank(text: &str) -> String {
     while at < chars.len() {
         let next = chars.get(at + 1).copied();
         let end = match (chars[at], next) {
-            ('/', Some('/')) => (at..chars.len()).find(|i| chars[*i] == '\n').unwrap_or(chars.len()),
+            ('/', Some('/')) => {
+                (at..chars.len()).find(|i| chars[*i] == '\n').unwrap_or(chars.len())
+            }
             ('/', Some('*')) => {
                 let mut depth = 0;
                 let mut i = at;
@@ -134,8 +138,8 @@ pub(crate) fn is_word(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Returns which of the words occur in the code, with their line numbers. A word matches only as a whole;
-/// text that begins or ends with another character matches anywhere.
+/// Returns which of the words occur in the code, with their line numbers. A word matches only as a
+/// whole; text that begins or ends with another character matches anywhere.
 pub(crate) fn found<'w>(code: &str, words: &[&'w str]) -> Vec<(usize, &'w str)> {
     let mut hits = Vec::new();
     for (number, line) in code.lines().enumerate() {
@@ -156,7 +160,8 @@ pub(crate) fn found<'w>(code: &str, words: &[&'w str]) -> Vec<(usize, &'w str)> 
     hits
 }
 
-/// Returns the modules of the crate that the code uses without permission. It may always use its own.
+/// Returns the modules of the crate that the code uses without permission. It may always use its
+/// own.
 pub(crate) fn strangers(code: &str, may_name: &[&str], part: &str) -> BTreeSet<String> {
     let own = part.trim_end_matches('/').trim_end_matches(".rs");
     let name = |rest: &str| rest.chars().take_while(|c| is_word(*c)).collect::<String>();
@@ -172,23 +177,29 @@ pub(crate) fn strangers(code: &str, may_name: &[&str], part: &str) -> BTreeSet<S
 
 #[test]
 fn comments_strings_and_tests_are_ignored() {
-    let text = "a(); // std\n/* std /* std */ std */ b(\"std \\\" std\", r#\"std \" std\"#, '\"', 'x');\nfn f<'std_>() {}\n";
+    let text = "a(); // std\n/* std /* std */ std */ b(\"std \\\" std\", r#\"std \" std\"#, '\"', \
+                'x');\nfn f<'std_>() {}\n";
     let code = code(text);
     assert!(found(&code, &["std"]).is_empty(), "{code}");
-    assert!(code.contains("a();") && code.contains("b(") && code.contains("fn f<'std_>() {}"), "{code}");
+    assert!(
+        code.contains("a();") && code.contains("b(") && code.contains("fn f<'std_>() {}"),
+        "{code}"
+    );
     assert_eq!(code.lines().count(), text.lines().count());
 }
 
 #[test]
 fn the_end_of_a_test_item_is_found() {
-    let text = "#[cfg(test)]\nextern crate std;\nfn kept() {}\n#[cfg(test)]\nmod tests {\n    fn std() { if x { } }\n}\nuse std::x;\n";
+    let text = "#[cfg(test)]\nextern crate std;\nfn kept() {}\n#[cfg(test)]\nmod tests {\n    fn \
+                std() { if x { } }\n}\nuse std::x;\n";
     assert_eq!(found(&code(text), &["std"]), [(8, "std")]);
     assert!(code(text).contains("fn kept() {}"));
 }
 
 #[test]
 fn modules_for_tests_are_found_where_they_are_declared() {
-    let text = "mod a;\n#[cfg(test)]\nmod b;\n#[cfg(all(test, feature = \"x\"))]\npub(crate) mod c;\n";
+    let text =
+        "mod a;\n#[cfg(test)]\nmod b;\n#[cfg(all(test, feature = \"x\"))]\npub(crate) mod c;\n";
     assert_eq!(test_modules("p/src/lib.rs", text), ["p/src/b", "p/src/c"]);
     assert_eq!(test_modules("p/src/tls.rs", text), ["p/src/tls/b", "p/src/tls/c"]);
 }
@@ -207,5 +218,9 @@ fn a_forbidden_module_is_found() {
     assert_eq!(strangers(code, &["id"], "raft/"), BTreeSet::from(["mesh".to_owned()]));
     assert!(strangers(code, &["mesh"], "raft/").is_empty());
     assert!(strangers("use crate::mutants::is;", &[], "raft/").is_empty(), "what all may name");
-    assert_eq!(strangers("use crate::{mesh, kv};", &["mesh"], "raft/").len(), 1, "a list hides its names");
+    assert_eq!(
+        strangers("use crate::{mesh, kv};", &["mesh"], "raft/").len(),
+        1,
+        "a list hides its names"
+    );
 }

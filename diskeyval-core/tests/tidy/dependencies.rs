@@ -1,4 +1,5 @@
-//! The dependency map: which crates each crate may depend on, and which modules each module of the engine, the host and the simulator may name.
+//! The dependency map: which crates each crate may depend on, and which modules each module of the
+//! engine, the host and the simulator may name.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -88,11 +89,20 @@ const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
 const OF_THE_REDIS_PORT: &[&str] = &["diskeyval-redis", "hashbrown", "rustc_apfloat"];
 
 /// Crates that only the command, the simulator or Lua scripts need.
-const NOT_FOR_PROGRAMS: &[&str] =
-    &["clap", "diskeyval-sim", "mimalloc", "mlua", "nix", "rustyline", "tokio", "tracing-subscriber"];
+const NOT_FOR_PROGRAMS: &[&str] = &[
+    "clap",
+    "diskeyval-sim",
+    "mimalloc",
+    "mlua",
+    "nix",
+    "rustyline",
+    "tokio",
+    "tracing-subscriber",
+];
 
-/// For each file or folder in `diskeyval-core/proto/src`: the modules of the engine that it may use, and the reason.
-/// Tests may use everything. Parts that are not listed here are in [`MAY_NAME_ALL`].
+/// For each file or folder in `diskeyval-core/proto/src`: the modules of the engine that it may
+/// use, and the reason. Tests may use everything. Parts that are not listed here are in
+/// [`MAY_NAME_ALL`].
 const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("mutants.rs", &[], "every part may use it, so it depends on none"),
     ("small.rs", &[], "containers of anything"),
@@ -117,7 +127,11 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("io.rs", &["identity", "kv", "types"], "the contract"),
     ("io/", &["kv", "types"], "the same"),
     ("turn.rs", &["io"], "how any engine is used"),
-    ("store/", &["bounded", "config", "io", "text", "types"], "it stores records without interpreting them"),
+    (
+        "store/",
+        &["bounded", "config", "io", "text", "types"],
+        "it stores records without interpreting them",
+    ),
     (
         "raft/",
         &["config", "kv", "prng", "store", "types"],
@@ -211,12 +225,14 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
 const MAY_NAME_ALL: &[&str] = &["engine", "inspect"];
 
 /// The parts of `engine/`. Each may name only those before it.
-const ENGINE_ORDER: &[&str] = &["disk", "own", "clients", "state", "parts", "peers", "observer", "autopilot"];
+const ENGINE_ORDER: &[&str] =
+    &["disk", "own", "clients", "state", "parts", "peers", "observer", "autopilot"];
 
 /// The part that names `Engine`, and so all others.
 const WIRING: &str = "wiring";
 
-/// Everything may use these: the mutants, which have no code outside the tests of the simulator, and plain containers.
+/// Everything may use these: the mutants, which have no code outside the tests of the simulator,
+/// and plain containers.
 pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants", "small"];
 
 const HOST: &str = "diskeyval-core/host/src/";
@@ -245,8 +261,9 @@ const HOST_ORDER: &[&str] = &[
     "simulation",
 ];
 
-/// For each adapter: the names that its library takes from `diskeyval-host`, although `diskeyval_core::host` does not export them. They
-/// serve the calls of programs, or speed. A duty of a node belongs into `host::adapter`, where every adapter gets it.
+/// For each adapter: the names that its library takes from `diskeyval-host`, although
+/// `diskeyval_core::host` does not export them. They serve the calls of programs, or speed. A duty
+/// of a node belongs into `host::adapter`, where every adapter gets it.
 const PRIVATE_NAMES: &[(&str, &[&str])] = &[
     (
         "diskeyval-mio/src/",
@@ -323,7 +340,11 @@ fn crates_follow_the_dependency_map() {
     };
     for (package, allowed, why) in MAY_DEPEND_ON {
         let found: BTreeSet<String> = of(package).into_iter().map(|(name, _)| name).collect();
-        assert_eq!(found, allowed.iter().map(|name| (*name).to_owned()).collect(), "{package}: {why}");
+        assert_eq!(
+            found,
+            allowed.iter().map(|name| (*name).to_owned()).collect(),
+            "{package}: {why}"
+        );
     }
     for (package, forbidden, why) in MUST_NOT_DEPEND_ON {
         for (name, _) in of(package) {
@@ -332,10 +353,20 @@ fn crates_follow_the_dependency_map() {
     }
 }
 
-/// Returns the crates that a program builds for an adapter. Only Cargo knows what all features add up to.
+/// Returns the crates that a program builds for an adapter. Only Cargo knows what all features add
+/// up to.
 fn built_for(adapter: &str, options: &[&str]) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--frozen", "--edges", "normal,build", "--prefix", "none", "--package", adapter])
+        .args([
+            "tree",
+            "--frozen",
+            "--edges",
+            "normal,build",
+            "--prefix",
+            "none",
+            "--package",
+            adapter,
+        ])
         .args(options)
         .current_dir(root())
         .output()
@@ -350,14 +381,21 @@ fn a_program_builds_only_what_its_features_need() {
     for (adapter, other_runtime) in [("diskeyval-mio", "smol"), ("diskeyval-smol", "mio")] {
         let by_default = built_for(adapter, &[]);
         for name in OF_THE_REDIS_PORT {
-            assert!(by_default.contains(*name), "{adapter} has the Redis port by default, and so {name}");
+            assert!(
+                by_default.contains(*name),
+                "{adapter} has the Redis port by default, and so {name}"
+            );
         }
         for name in NOT_FOR_PROGRAMS {
             assert!(!by_default.contains(*name), "{adapter} builds {name}");
         }
-        let without_redis = built_for(adapter, &["--no-default-features", "--features", "dev-certs,ring"]);
+        let without_redis =
+            built_for(adapter, &["--no-default-features", "--features", "dev-certs,ring"]);
         for name in OF_THE_REDIS_PORT.iter().chain([&other_runtime]) {
-            assert!(!without_redis.contains(*name), "{adapter} builds {name} without the feature `redis`");
+            assert!(
+                !without_redis.contains(*name),
+                "{adapter} builds {name} without the feature `redis`"
+            );
         }
     }
 }
@@ -373,10 +411,14 @@ fn enabled_by<'m>(manifest: &'m str, feature: &'m str) -> Vec<&'m str> {
 fn tests_of_programs_build_no_command_allocator_or_lua() {
     let manifest = fs::read_to_string(root().join("diskeyval-sim/Cargo.toml")).expect("a manifest");
     let heavy = |feature| {
-        let is_heavy = |name: &&str| ["clap", "mimalloc", "/scripts"].iter().any(|end| name.ends_with(end));
+        let is_heavy =
+            |name: &&str| ["clap", "mimalloc", "/scripts"].iter().any(|end| name.ends_with(end));
         enabled_by(&manifest, feature).into_iter().filter(is_heavy).count()
     };
-    assert_eq!(["default", "testing", "tokio", "proptest", "arbitrary"].map(heavy), [3, 0, 0, 0, 0]);
+    assert_eq!(
+        ["default", "testing", "tokio", "proptest", "arbitrary"].map(heavy),
+        [3, 0, 0, 0, 0]
+    );
 }
 
 #[test]
@@ -391,7 +433,8 @@ fn the_modules_of_the_engine_follow_the_dependency_map() {
     }
     let is_listed = |path: &str| {
         let parts = MAY_NAME.iter().map(|(part, ..)| part).chain(MAY_NAME_ALL);
-        path.strip_prefix(ENGINE).is_some_and(|rest| parts.clone().any(|part| rest.starts_with(part)))
+        path.strip_prefix(ENGINE)
+            .is_some_and(|rest| parts.clone().any(|part| rest.starts_with(part)))
     };
     for (path, _) in sources(&[ENGINE]) {
         if !is_listed(path) {
@@ -406,14 +449,17 @@ fn the_parts_of_the_engine_keep_their_order() {
     let folder = format!("{ENGINE}engine/");
     let check = |(path, code): &(String, String)| {
         let upward = upward_names(&path[folder.len()..], code).into_iter();
-        upward.map(|name| format!("{path} names `{name}`, against ENGINE_ORDER")).collect::<Vec<String>>()
+        upward
+            .map(|name| format!("{path} names `{name}`, against ENGINE_ORDER"))
+            .collect::<Vec<String>>()
     };
     let files = sources(&[&folder]);
     assert!(files.len() > 20, "the files were not found");
     report(&files.into_iter().flat_map(check).collect::<Vec<String>>());
 }
 
-/// Returns what a file of `engine/` names without permission. For a part that is not in the order, that is the part itself.
+/// Returns what a file of `engine/` names without permission. For a part that is not in the order,
+/// that is the part itself.
 fn upward_names(path: &str, code: &str) -> Vec<String> {
     let part = path.split(['/', '.']).next().unwrap_or_default();
     let allowed = match ENGINE_ORDER.iter().position(|one| *one == part) {
@@ -430,7 +476,8 @@ fn upward_names(path: &str, code: &str) -> Vec<String> {
 
 #[test]
 fn a_later_part_is_found_by_any_path() {
-    let code = "use crate::engine::own::Own;\nuse crate::engine::parts::Parts;\nuse super::Engine;\n";
+    let code =
+        "use crate::engine::own::Own;\nuse crate::engine::parts::Parts;\nuse super::Engine;\n";
     assert_eq!(upward_names("state.rs", code), ["parts", "Engine"]);
     assert_eq!(upward_names("state/quota.rs", code), ["parts"]);
     assert_eq!(upward_names("state/quota.rs", "use super::super::{peers, own};"), [""]);
@@ -452,7 +499,9 @@ fn the_folders_of_the_host_keep_their_order() {
         for rest in code.split("crate::").skip(1).chain(code.split(&to_top).skip(1)) {
             let name: String = rest.chars().take_while(|c| is_word(*c)).collect();
             if !HOST_ORDER[..=place].contains(&name.as_str()) {
-                broken.push(format!("{path} names `crate::{name}`, which is no folder before `{part}`"));
+                broken.push(format!(
+                    "{path} names `crate::{name}`, which is no folder before `{part}`"
+                ));
             }
         }
     }
@@ -461,17 +510,26 @@ fn the_folders_of_the_host_keep_their_order() {
 
 #[test]
 fn the_adapters_get_no_duty_from_private_names() {
-    let words = |text: &str| text.split(|c| !is_word(c)).map(str::to_owned).collect::<BTreeSet<String>>();
-    let facade: String =
-        sources(&["diskeyval-core/src/host.rs"]).into_iter().map(|(_, code)| code.as_str()).collect();
+    let words =
+        |text: &str| text.split(|c| !is_word(c)).map(str::to_owned).collect::<BTreeSet<String>>();
+    let facade: String = sources(&["diskeyval-core/src/host.rs"])
+        .into_iter()
+        .map(|(_, code)| code.as_str())
+        .collect();
     let exported = words(&facade);
     for (folder, allowed) in PRIVATE_NAMES {
         let mut private = BTreeSet::new();
-        for (path, code) in sources(&[folder]).into_iter().filter(|(path, _)| !path.contains("/bin/")) {
+        for (path, code) in
+            sources(&[folder]).into_iter().filter(|(path, _)| !path.contains("/bin/"))
+        {
             for rest in code.split("diskeyval_host::").skip(1) {
-                let names: String = rest.chars().take_while(|c| is_word(*c) || ":{".contains(*c)).collect();
-                let names =
-                    if names.contains('{') { rest.split(';').next().unwrap_or_default() } else { &names };
+                let names: String =
+                    rest.chars().take_while(|c| is_word(*c) || ":{".contains(*c)).collect();
+                let names = if names.contains('{') {
+                    rest.split(';').next().unwrap_or_default()
+                } else {
+                    &names
+                };
                 private.extend(words(names).into_iter().filter(|name| !exported.contains(name)));
             }
             assert_eq!(found(code, PARTS_OF_THE_DRIVER), [], "{path}: use `host::adapter`");
@@ -486,7 +544,9 @@ fn the_folders_of_the_simulator_keep_their_order() {
     for (place, folder) in SIM_ORDER.iter().enumerate() {
         for (path, code) in sources(&[&format!("{SIM}{folder}")]) {
             for name in strangers(code, &SIM_ORDER[..place], folder) {
-                broken.push(format!("{path} names `crate::{name}`, which is no folder before `{folder}`"));
+                broken.push(format!(
+                    "{path} names `crate::{name}`, which is no folder before `{folder}`"
+                ));
             }
             // The types at the top of the crate are those of `api` and of the checker.
             if *folder != "api"
@@ -538,9 +598,10 @@ fn dependencies(manifest: &str) -> Vec<(String, bool)> {
 
 #[test]
 fn dependencies_are_read_from_all_their_sections() {
-    let manifest = "[features]\nx = []\n[dependencies]\n# why\na.workspace = true\nb = { optional = true }\n\
-                    [dev-dependencies]\nc = \"1\"\n[target.'cfg(unix)'.dependencies]\nd = \"1\"\n";
-    let expected =
-        [("a", false), ("b", true), ("d", false)].map(|(name, is_optional)| (name.to_owned(), is_optional));
+    let manifest = "[features]\nx = []\n[dependencies]\n# why\na.workspace = true\nb = { optional \
+                    = true }\n[dev-dependencies]\nc = \"1\"\n[target.'cfg(unix)'.dependencies]\nd \
+                    = \"1\"\n";
+    let expected = [("a", false), ("b", true), ("d", false)]
+        .map(|(name, is_optional)| (name.to_owned(), is_optional));
     assert_eq!(dependencies(manifest), expected);
 }

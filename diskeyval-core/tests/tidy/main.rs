@@ -1,6 +1,7 @@
 //! Checks the sources and documents of the whole repository.
 //!
-//! The rules are data, in `dependencies.rs` and `words.rs`. If a rule has to change, change it with its reason in the same commit.
+//! The rules are data, in `dependencies.rs` and `words.rs`. If a rule has to change, change it with
+//! its reason in the same commit.
 
 mod code;
 mod dependencies;
@@ -49,7 +50,9 @@ fn every_relative_link_leads_somewhere() {
             let file = if file.is_empty() { root.join(&path) } else { folder.join(file) };
             if !file.exists() {
                 broken.push(format!("{path}: `{target}` leads nowhere"));
-            } else if let Some(anchor) = anchor.filter(|_| file.extension().is_some_and(|e| e == "md")) {
+            } else if let Some(anchor) =
+                anchor.filter(|_| file.extension().is_some_and(|e| e == "md"))
+            {
                 let headings = headings(&fs::read_to_string(&file).expect("readable"));
                 if !headings.contains(anchor) {
                     broken.push(format!("{path}: `{target}` names no heading"));
@@ -68,14 +71,15 @@ fn the_manual_does_not_link_to_the_internals() {
     for page in files(&manual, &["md"]) {
         let targets = links(&fs::read_to_string(manual.join(&page)).expect("readable"));
         let inward = targets.into_iter().filter(|target| target.contains("internals/"));
-        broken
-            .extend(inward.map(|target| format!("{page}: say in the manual what users need of `{target}`")));
+        broken.extend(
+            inward.map(|target| format!("{page}: say in the manual what users need of `{target}`")),
+        );
     }
     report(&broken);
 }
 
-/// The page of a package shows only its README, and a published package contains neither the other packages
-/// nor the manual.
+/// The page of a package shows only its README, and a published package contains neither the other
+/// packages nor the manual.
 #[test]
 fn the_readme_of_a_package_links_to_no_file_and_no_item() {
     let root = root();
@@ -86,10 +90,14 @@ fn the_readme_of_a_package_links_to_no_file_and_no_item() {
     {
         let text = fs::read_to_string(root.join(path)).expect("readable");
         broken.extend(
-            links(&text).iter().map(|target| format!("{path}: `{target}` is not in the package page")),
+            links(&text)
+                .iter()
+                .map(|target| format!("{path}: `{target}` is not in the package page")),
         );
         // rustdoc treats this as a link to an item, but other programs show the brackets.
-        broken.extend(text.lines().filter(|line| line.contains("[`")).map(|line| format!("{path}: {line}")));
+        broken.extend(
+            text.lines().filter(|line| line.contains("[`")).map(|line| format!("{path}: {line}")),
+        );
     }
     report(&broken);
 }
@@ -128,7 +136,11 @@ fn copied_files_and_lists_are_identical() {
         "diskeyval-sim/timeline",
         "diskeyval-smol",
     ] {
-        assert_eq!(read("LICENSE"), read(&format!("{package}/LICENSE")), "a package carries the licence");
+        assert_eq!(
+            read("LICENSE"),
+            read(&format!("{package}/LICENSE")),
+            "a package carries the licence"
+        );
     }
     let commands = read("diskeyval-core/proto/src/script.rs");
     let chapter = read("diskeyval-core/proto/tests/scripts.md");
@@ -143,9 +155,13 @@ fn copied_files_and_lists_are_identical() {
         readme.lines().filter(|line| line.starts_with("| ") && line.contains(" caller")).collect();
     assert_eq!(rows.len(), 6, "the README has the rates of a service");
     for row in rows {
-        let has_rates =
-            |line: &str| row.split('|').skip(2).all(|rate| line.split('|').any(|cell| cell == rate));
-        assert!(chapter.lines().any(has_rates), "docs/src/benchmarks.md has other rates than {row}");
+        let has_rates = |line: &str| {
+            row.split('|').skip(2).all(|rate| line.split('|').any(|cell| cell == rate))
+        };
+        assert!(
+            chapter.lines().any(has_rates),
+            "docs/src/benchmarks.md has other rates than {row}"
+        );
     }
 }
 
@@ -155,8 +171,10 @@ fn the_code_and_the_tests_have_the_same_table_of_names() {
     let root = root();
     let rows = |path: &str| -> Vec<String> {
         let text = fs::read_to_string(root.join(path)).expect(path);
-        let rows =
-            text.lines().map(|line| line.trim_start_matches("/// ")).filter(|line| line.starts_with("| "));
+        let rows = text
+            .lines()
+            .map(|line| line.trim_start_matches("/// "))
+            .filter(|line| line.starts_with("| "));
         let rows = rows.skip_while(|row| row.contains("It names"));
         rows.map(str::to_owned).collect()
     };
@@ -169,7 +187,8 @@ fn the_code_and_the_tests_have_the_same_table_of_names() {
     );
 }
 
-/// The manual lists what each certificate allows. Each row is also above a test or in a script that shows it.
+/// The manual lists what each certificate allows. Each row is also above a test or in a script that
+/// shows it.
 #[test]
 fn every_permission_in_the_manual_has_a_test() {
     let root = root();
@@ -184,7 +203,8 @@ fn every_permission_in_the_manual_has_a_test() {
     let shown = shown.iter().flat_map(|text| text.lines());
     let shown = shown.filter_map(|line| line.strip_prefix("/// ").or(line.strip_prefix("# ")));
     let who = ["| a node |", "| a client |", "| nobody, or several |"];
-    let shown: BTreeSet<&str> = shown.filter(|row| who.iter().any(|who| row.starts_with(who))).collect();
+    let shown: BTreeSet<&str> =
+        shown.filter(|row| who.iter().any(|who| row.starts_with(who))).collect();
     assert_eq!(shown, rows, "what tests and scripts show, and what the manual says");
 }
 
@@ -200,7 +220,8 @@ fn no_message_names_its_sender() {
             sources(&[ENGINE]).into_iter().partition(|(path, _)| is_wire(path));
         let (names, senders) =
             wire::names_on_the_wire(first.iter().chain(&rest).map(|(_, code)| code.as_str()));
-        let expected: BTreeSet<String> = expected.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let expected: BTreeSet<String> =
+            expected.iter().map(|(name, _)| (*name).to_owned()).collect();
         assert_eq!(
             names, expected,
             "names on the wire; diskeyval-core/tests/tidy/wire.rs says what each is for"
@@ -216,19 +237,29 @@ fn root() -> PathBuf {
 }
 
 fn report(broken: &[String]) {
-    assert!(broken.is_empty(), "\n{}\n(the rules stand in diskeyval-core/tests/tidy/)\n", broken.join("\n"));
+    assert!(
+        broken.is_empty(),
+        "\n{}\n(the rules stand in diskeyval-core/tests/tidy/)\n",
+        broken.join("\n")
+    );
 }
 
 /// Returns the paths, from `root`, of all files with one of these extensions, or with such a name.
 fn files(root: &Path, endings: &[&str]) -> Vec<String> {
     fn walk(root: &Path, folder: &Path, endings: &[&str], found: &mut Vec<String>) {
-        let mut entries: Vec<PathBuf> =
-            fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()).collect();
+        let mut entries: Vec<PathBuf> = fs::read_dir(folder)
+            .expect("a folder")
+            .map(|entry| entry.expect("an entry").path())
+            .collect();
         entries.sort();
         for path in entries {
-            let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+            let name = path
+                .file_name()
+                .map(|name| name.to_string_lossy().into_owned())
+                .unwrap_or_default();
             if path.is_dir() {
-                if !name.starts_with("target") && !matches!(name.as_str(), ".git" | "book" | "internals-book")
+                if !name.starts_with("target")
+                    && !matches!(name.as_str(), ".git" | "book" | "internals-book")
                 {
                     walk(root, &path, endings, found);
                 }
@@ -257,13 +288,18 @@ static SOURCES: LazyLock<Vec<(String, String)>> = LazyLock::new(|| {
         let module = path.trim_end_matches(".rs");
         tests.iter().any(|test| module == test || module.starts_with(&format!("{test}/")))
     };
-    all.into_iter().filter(|(path, _)| !is_test(path)).map(|(path, text)| (path, code(&text))).collect()
+    all.into_iter()
+        .filter(|(path, _)| !is_test(path))
+        .map(|(path, text)| (path, code(&text)))
+        .collect()
 });
 
 /// Returns the sources within some paths.
 fn sources(within: &[&str]) -> Vec<&'static (String, String)> {
-    let found: Vec<_> =
-        SOURCES.iter().filter(|(path, _)| within.iter().any(|part| path.starts_with(part))).collect();
+    let found: Vec<_> = SOURCES
+        .iter()
+        .filter(|(path, _)| within.iter().any(|part| path.starts_with(part)))
+        .collect();
     assert!(!found.is_empty(), "a rule about {within:?} is about nothing");
     found
 }

@@ -13,7 +13,8 @@ pub(crate) fn links(text: &str) -> Vec<String> {
             fenced = !fenced;
         }
         for (at, _) in line.match_indices("{{#include ") {
-            let target: String = line[at + 11..].chars().take_while(|c| !matches!(c, '}' | ':')).collect();
+            let target: String =
+                line[at + 11..].chars().take_while(|c| !matches!(c, '}' | ':')).collect();
             found.push(target.trim().to_owned());
         }
         if fenced {
@@ -27,8 +28,9 @@ pub(crate) fn links(text: &str) -> Vec<String> {
             found.push(target.trim().to_owned());
         }
     }
-    found
-        .retain(|target| !target.contains("://") && !target.starts_with("mailto:") && !target.contains("::"));
+    found.retain(|target| {
+        !target.contains("://") && !target.starts_with("mailto:") && !target.contains("::")
+    });
     found
 }
 
@@ -69,8 +71,8 @@ pub(crate) fn script_commands(source: &str) -> BTreeSet<String> {
 /// Returns what in a line should have been removed.
 pub(crate) fn leftover(line: &str) -> Option<String> {
     // Split in two, so that this file does not match.
-    let words =
-        [("TO", "DO"), ("FIX", "ME"), ("XX", "X"), ("HA", "CK"), ("WI", "P")].map(|(a, b)| [a, b].concat());
+    let words = [("TO", "DO"), ("FIX", "ME"), ("XX", "X"), ("HA", "CK"), ("WI", "P")]
+        .map(|(a, b)| [a, b].concat());
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     if let Some((_, word)) = found(line, &words).first() {
         return Some(format!("the marker {word}"));
@@ -84,7 +86,8 @@ pub(crate) fn leftover(line: &str) -> Option<String> {
 
 #[test]
 fn links_are_found_and_checked() {
-    let text = "[a](b.md#c) [x](https://e.org) `[no](no.md)`\n```\n[no](no.md)\n```\n[d]: e.md\n{{#include ../f.rs:g}}\n";
+    let text = "[a](b.md#c) [x](https://e.org) `[no](no.md)`\n```\n[no](no.md)\n```\n[d]: \
+                e.md\n{{#include ../f.rs:g}}\n";
     assert_eq!(links(text), ["b.md#c", "e.md", "../f.rs"]);
     let anchors = headings("# One, `two` & three\n```\n# none\n```\n## Four\n");
     assert_eq!(anchors, BTreeSet::from(["one-two--three".to_owned(), "four".to_owned()]));

@@ -1,5 +1,5 @@
-//! Checks that no message names its sender. The receiver knows the sender from the certificate, and might
-//! trust a wrong name in the message instead.
+//! Checks that no message names its sender. The receiver knows the sender from the certificate, and
+//! might trust a wrong name in the message instead.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,10 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Hello.node", "compared with the certificate before anything else, and then forgotten"),
     ("HostName", "only shown in the status, beside the id from the certificate"),
     ("Introduction.zone", "the failure domain of the node that the certificate names"),
-    ("LedBy.id", "who leads, as the member of an observer knows: for the program, and never for a decision"),
+    (
+        "LedBy.id",
+        "who leads, as the member of an observer knows: for the program, and never for a decision",
+    ),
     ("Placement.machine", "the machine of the node that the certificate names"),
     ("NotYet", "for people"),
     ("ProbeDetails.addresses", "where other replicas may be: hints for probes"),
@@ -43,7 +46,8 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("UpdateAddress.address", "where it is"),
 ];
 
-/// The same for log entries. A leader sends them, but they describe what was agreed, not the sender.
+/// The same for log entries. A leader sends them, but they describe what was agreed, not the
+/// sender.
 pub(crate) const IN_ENTRIES: &[(&str, &str)] = &[
     ("Address.host", "where a member is"),
     ("Membership.learners", "members: who learns"),
@@ -77,9 +81,9 @@ const SENDERS: &[&str] = &[
     "voter",
 ];
 
-/// Follows the type definitions from `Head` on. `sources` have no comments, and the first one with a
-/// definition counts. Returns the fields that can identify a node, as `Type.field`, `Variant.field` or
-/// `Variant`, and all that have the name of a sender.
+/// Follows the type definitions from `Head` on. `sources` have no comments, and the first one with
+/// a definition counts. Returns the fields that can identify a node, as `Type.field`,
+/// `Variant.field` or `Variant`, and all that have the name of a sender.
 pub(crate) fn names_on_the_wire<'s>(
     sources: impl Iterator<Item = &'s str> + Clone,
 ) -> (BTreeSet<String>, Vec<String>) {
@@ -88,7 +92,8 @@ pub(crate) fn names_on_the_wire<'s>(
     while let Some(of) = open.pop() {
         // These are only shown to people.
         let is_shown =
-            ["NodeStatus", "StatusSupplement", "ReplicaDetails", "Description", "Roster"].contains(&&*of);
+            ["NodeStatus", "StatusSupplement", "ReplicaDetails", "Description", "Roster"]
+                .contains(&&*of);
         if !known.insert(of.clone()) || of == "NodeId" || is_shown {
             continue;
         }
@@ -130,7 +135,8 @@ pub(crate) fn names_on_the_wire<'s>(
 /// Returns the text between the braces of a type definition.
 fn definition<'s>(name: &str, mut sources: impl Iterator<Item = &'s str>) -> Option<String> {
     sources.find_map(|source| {
-        let heads = [format!("enum {name} {{"), format!("struct {name} {{"), format!("struct {name}(")];
+        let heads =
+            [format!("enum {name} {{"), format!("struct {name} {{"), format!("struct {name}(")];
         let (at, head) = heads.iter().find_map(|head| Some((source.find(head.as_str())?, head)))?;
         let body = &source[at + head.len()..];
         let mut depth = 1;
@@ -151,7 +157,9 @@ fn tokens(body: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     for c in body.chars() {
         match found.last_mut() {
-            Some(last) if is_word(c) && last.chars().all(is_word) && !last.is_empty() => last.push(c),
+            Some(last) if is_word(c) && last.chars().all(is_word) && !last.is_empty() => {
+                last.push(c)
+            }
             _ if c.is_whitespace() => found.push(String::new()),
             _ => found.push(c.to_string()),
         }
@@ -173,7 +181,8 @@ fn tokens(body: &str) -> Vec<String> {
                     break;
                 }
             }
-        } else if word == "(" && words.peek().is_some_and(|next| next == "crate" || next == "super") {
+        } else if word == "(" && words.peek().is_some_and(|next| next == "crate" || next == "super")
+        {
             words.by_ref().take_while(|inner| inner != ")").for_each(drop);
         } else {
             kept.push(word);
@@ -185,7 +194,8 @@ fn tokens(body: &str) -> Vec<String> {
 #[test]
 fn a_new_name_in_a_message_is_found() {
     let find = |vote: &str| {
-        let source = format!("enum Head {{ Vote {{ {vote} }}, Other(T0), }} struct NodeId(String);");
+        let source =
+            format!("enum Head {{ Vote {{ {vote} }}, Other(T0), }} struct NodeId(String);");
         names_on_the_wire([source.as_str()].into_iter())
     };
     assert_eq!(find("term: Term"), (BTreeSet::new(), Vec::new()));

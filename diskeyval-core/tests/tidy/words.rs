@@ -1,4 +1,5 @@
-//! Rules of the design that neither the compiler, nor a manifest, nor clippy can check: words that some files must not contain.
+//! Rules of the design that neither the compiler, nor a manifest, nor clippy can check: words that
+//! some files must not contain.
 
 use crate::code::found;
 use crate::{ALL, ENGINE, HOST, REDIS, report, root, sources};
@@ -15,12 +16,15 @@ struct Absent {
 }
 
 const RAFT: &[&str] = &["diskeyval-core/proto/src/raft/"];
-/// Without the conformance suite, which simulates nothing: it uses processes, sockets, files and a clock.
-const SIM: &[&str] = &["diskeyval-sim/checker/src/", "diskeyval-sim/src/", "diskeyval-sim/timeline/src/"];
+/// Without the conformance suite, which simulates nothing: it uses processes, sockets, files and a
+/// clock.
+const SIM: &[&str] =
+    &["diskeyval-sim/checker/src/", "diskeyval-sim/src/", "diskeyval-sim/timeline/src/"];
 const SIM_AND_SUITE: &[&str] = &["diskeyval-sim/"];
 /// It measures real clusters.
 const LAB: &str = "diskeyval-sim/lab/";
-/// The command of the simulator, which measures, prints and reads files, but does not influence a run.
+/// The command of the simulator, which measures, prints and reads files, but does not influence a
+/// run.
 const SIM_COMMAND: &str = "diskeyval-sim/src/bin/";
 
 const ABSENT: &[Absent] = &[
@@ -74,7 +78,16 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: RAFT,
         but: &[],
-        words: &["postcard", "Frame", "FrameDecoder", "Hello", "Service", "ConnId", "DialId", "Ticket"],
+        words: &[
+            "postcard",
+            "Frame",
+            "FrameDecoder",
+            "Hello",
+            "Service",
+            "ConnId",
+            "DialId",
+            "Ticket",
+        ],
         why: "raft/ does not depend on bytes, connections or requests",
     },
     Absent {
@@ -109,12 +122,22 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: &["diskeyval-core/proto/src/transport/", "diskeyval-core/proto/src/transport.rs"],
         but: &[],
-        words: &["raft::Raft", "Role", "Log", "Leader", "Candidate", "Common", "Machine", "Command"],
+        words: &[
+            "raft::Raft",
+            "Role",
+            "Log",
+            "Leader",
+            "Candidate",
+            "Common",
+            "Machine",
+            "Command",
+        ],
         why: "the transport delivers messages, and does not depend on their meaning",
     },
     Absent {
         within: &[ENGINE],
-        // A client has one connection, and nothing to make durable. The last two only read the effects of an engine.
+        // A client has one connection, and nothing to make durable. The last two only read the
+        // effects of an engine.
         but: &[
             "diskeyval-core/proto/src/client/uplink.rs",
             "diskeyval-core/proto/src/client/connection.rs",
@@ -151,14 +174,21 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: &[HOST, REDIS],
         but: &["diskeyval-core/host/src/log.rs", "diskeyval-core/redis/src/log.rs"],
-        words: &["use tracing", "tracing::debug!", "tracing::info!", "tracing::warn!", "tracing::error!"],
+        words: &[
+            "use tracing",
+            "tracing::debug!",
+            "tracing::info!",
+            "tracing::warn!",
+            "tracing::error!",
+        ],
         why: "the macros of `log.rs` survive a subscriber that panics",
     },
     Absent {
         within: &["diskeyval-mio/src/", "diskeyval-smol/src/"],
         but: &[],
         words: &["Request", ".ask("],
-        why: "each call is written once, in `host/src/store`: an adapter exports it, or blocks on it",
+        why: "each call is written once, in `host/src/store`: an adapter exports it, or blocks on \
+              it",
     },
     Absent {
         within: &["diskeyval-smol/src/"],
@@ -208,7 +238,8 @@ const ABSENT: &[Absent] = &[
         within: &["diskeyval-mio/cli/src/demo/", "diskeyval-mio/cli/src/bench/", "diskeyval-sim/"],
         but: &["diskeyval-sim/processes/src/process.rs"],
         words: &[".spawn()", "kill_process"],
-        why: "`Process` of diskeyval-processes starts and signals processes, and leaves none behind",
+        why: "`Process` of diskeyval-processes starts and signals processes, and leaves none \
+              behind",
     },
 ];
 
@@ -218,7 +249,10 @@ fn forbidden_words_are_absent() {
     let mut broken = Vec::new();
     for rule in ABSENT {
         for exception in rule.but {
-            assert!(root.join(exception).exists(), "{exception} is an exception, and does not exist");
+            assert!(
+                root.join(exception).exists(),
+                "{exception} is an exception, and does not exist"
+            );
         }
         for (path, code) in sources(rule.within) {
             if !rule.but.iter().any(|exception| path == exception || is_within(path, exception)) {
@@ -231,7 +265,8 @@ fn forbidden_words_are_absent() {
     report(&broken);
 }
 
-/// Without a target, an event would have the name of its crate, and the filters of programs would miss it.
+/// Without a target, an event would have the name of its crate, and the filters of programs would
+/// miss it.
 #[test]
 fn log_events_keep_their_released_targets() {
     let mut broken = Vec::new();
@@ -240,9 +275,10 @@ fn log_events_keep_their_released_targets() {
             let without = code
                 .match_indices(call)
                 .filter(|(at, _)| !code[at + call.len()..].trim_start().starts_with("target:"));
-            broken.extend(
-                without.map(|(at, _)| format!("{path}:{}: add `target:`", code[..at].lines().count())),
-            );
+            broken
+                .extend(without.map(|(at, _)| {
+                    format!("{path}:{}: add `target:`", code[..at].lines().count())
+                }));
         }
     }
     report(&broken);
@@ -262,7 +298,11 @@ fn exceptions_match_only_their_own_paths() {
 fn each_forbidden_word_can_be_found() {
     for rule in ABSENT {
         for word in rule.words {
-            assert_eq!(found(&format!("a {word} b"), rule.words).first().map(|hit| hit.0), Some(1), "{word}");
+            assert_eq!(
+                found(&format!("a {word} b"), rule.words).first().map(|hit| hit.0),
+                Some(1),
+                "{word}"
+            );
         }
     }
 }

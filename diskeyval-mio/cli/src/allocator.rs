@@ -13,8 +13,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts a thread that returns pages to the system once they have been free for some seconds.
 ///
-/// By itself, mimalloc does that only after thousands of further allocations. An idle node would keep the
-/// memory of deleted keys, and a node that refuses writes for lack of memory is nearly idle.
+/// By itself, mimalloc does that only after thousands of further allocations. An idle node would
+/// keep the memory of deleted keys, and a node that refuses writes for lack of memory is nearly
+/// idle.
 pub(crate) fn return_free_pages() -> io::Result<()> {
     let collect = || {
         loop {

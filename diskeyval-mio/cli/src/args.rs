@@ -40,7 +40,8 @@ pub(crate) struct Args {
 /// The options that all subcommands take.
 #[derive(Debug, clap::Args)]
 pub struct Output {
-    /// The lowest level of log lines on stderr [default: warn; of node: info; of bench and dev: error]
+    /// The lowest level of log lines on stderr [default: warn; of node: info; of bench and dev:
+    /// error]
     #[arg(long, value_name = "LEVEL", global = true, ignore_case = true, help_heading = "Output")]
     log: Option<LogLevel>,
 
@@ -86,7 +87,8 @@ pub(crate) enum Subcommand {
     DemoNode,
 }
 
-// The subcommands for operators. One variant a line, and what a command takes in a struct of its own.
+// The subcommands for operators. One variant a line, and what a command takes in a struct of its
+// own.
 #[derive(Debug, clap::Subcommand)]
 pub enum Operation {
     Dev(crate::dev::DevArgs),
@@ -165,12 +167,12 @@ pub(crate) enum When {
 
 /// Create a CA, and certificates signed by it
 ///
-/// DIR/ca.pem and DIR/ca-key.pem are the CA. If they exist they are used, so that a cluster can grow. Each NODE
-/// gets DIR/NODE.pem and DIR/NODE-key.pem, each client DIR/client-NAME.pem and its key. No file is overwritten,
-/// and only the owner can read the keys.
+/// DIR/ca.pem and DIR/ca-key.pem are the CA. If they exist they are used, so that a cluster can
+/// grow. Each NODE gets DIR/NODE.pem and DIR/NODE-key.pem, each client DIR/client-NAME.pem and its
+/// key. No file is overwritten, and only the owner can read the keys.
 ///
-/// ca-key.pem can issue a certificate for any node: keep it away from the machines of the nodes. A node needs
-/// ca.pem and its own two files.
+/// ca-key.pem can issue a certificate for any node: keep it away from the machines of the nodes. A
+/// node needs ca.pem and its own two files.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -191,23 +193,26 @@ pub struct CertsArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) client: Vec<String>,
 
-    /// DNS names or IP addresses for the certificate of each NODE, which Redis clients verify; separated by commas
+    /// DNS names or IP addresses for the certificate of each NODE, which Redis clients verify;
+    /// separated by commas
     #[arg(long, value_name = "HOST", value_delimiter = ',', requires = "nodes")]
     pub(crate) host: Vec<String>,
 
-    /// Use the CA of the secret in this file, for clients that must not have the secret. Its key is not written
+    /// Use the CA of the secret in this file, for clients that must not have the secret. Its key is
+    /// not written
     #[arg(long, value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
 }
 
 /// Recover a single node after a majority is lost for good
 ///
-/// Prints what the directory holds, and what is lost. With --accept-data-loss the node becomes the only member of a new
-/// cluster with that data; start it with its usual options. The new cluster refuses the other nodes if they return with
-/// their old data. Start them with empty directories; fixed members have to be added again (`add`, `promote`).
+/// Prints what the directory holds, and what is lost. With --accept-data-loss the node becomes the
+/// only member of a new cluster with that data; start it with its usual options. The new cluster
+/// refuses the other nodes if they return with their old data. Start them with empty directories;
+/// fixed members have to be added again (`add`, `promote`).
 ///
-/// A directory with corrupted files is recovered as far as it can be verified. The former files are quarantined, not
-/// deleted. Stop the node first, or use `recover` at its prompt.
+/// A directory with corrupted files is recovered as far as it can be verified. The former files are
+/// quarantined, not deleted. Stop the node first, or use `recover` at its prompt.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -231,11 +236,12 @@ pub struct RecoverArgs {
 
 /// Create the directory of a node from a backup
 ///
-/// The node becomes the only member of a new cluster that has all keys of the backup. With discovery, empty replicas join it; fixed
-/// members have to be added (`add`, `promote`). To get only some keys back, use `backup export`.
+/// The node becomes the only member of a new cluster that has all keys of the backup. With
+/// discovery, empty replicas join it; fixed members have to be added (`add`, `promote`). To get
+/// only some keys back, use `backup export`.
 ///
-/// Revisions of the new cluster are greater than those of the old one, so they stay valid as fencing
-/// tokens.
+/// Revisions of the new cluster are greater than those of the old one, so they stay valid as
+/// fencing tokens.
 ///
 /// The time since the backup counts for keys that expire. Those whose time is over are left out.
 ///
@@ -267,7 +273,8 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "NAME", default_value = "diskeyval")]
     pub(crate) cluster: String,
 
-    /// The new cluster starts above this revision. Its revisions follow from the time of day, so this is needed only if the clock is wrong
+    /// The new cluster starts above this revision. Its revisions follow from the time of day, so
+    /// this is needed only if the clock is wrong
     #[arg(long, value_name = "REVISION", default_value_t = 0)]
     pub(crate) above: u64,
 }
@@ -275,12 +282,14 @@ pub struct RestoreArgs {
 /// Check or export a backup; `diskeyval ctl backup FILE` writes one
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupCommand {
-    /// Check that a backup is whole, in little memory. Exits with 1 if it is damaged, and 2 if it cannot be read
+    /// Check that a backup is whole, in little memory. Exits with 1 if it is damaged, and 2 if it
+    /// cannot be read
     Verify {
         /// The backup; - is stdin
         file: PathBuf,
     },
-    /// Write the keys with a prefix as `ctl export` does, without a node. Keys that have expired since are left out
+    /// Write the keys with a prefix as `ctl export` does, without a node. Keys that have expired
+    /// since are left out
     Export {
         /// The backup; - is stdin
         file: PathBuf,
@@ -294,8 +303,8 @@ pub enum BackupCommand {
 
 /// Inspect the directory of a node
 ///
-/// Reads the files, changes nothing and takes no lock. If a node is running in DIR, the output says so, and may be
-/// slightly outdated.
+/// Reads the files, changes nothing and takes no lock. If a node is running in DIR, the output says
+/// so, and may be slightly outdated.
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = "\
 Exit codes:
@@ -333,11 +342,14 @@ impl Operation {
     }
 }
 
-/// Takes the command line. Where help or the version is asked for, it is printed, and the process ends.
+/// Takes the command line. Where help or the version is asked for, it is printed, and the process
+/// ends.
 pub fn read<A: Parser>() -> Result<A, Failure> {
     let command = with_expanded_paths(A::command());
-    let (words, variables) = variables::add(&command, env::args_os().collect(), |name| env::var_os(name));
-    let parsed = command.try_get_matches_from(words).and_then(|matches| A::from_arg_matches(&matches));
+    let (words, variables) =
+        variables::add(&command, env::args_os().collect(), |name| env::var_os(name));
+    let parsed =
+        command.try_get_matches_from(words).and_then(|matches| A::from_arg_matches(&matches));
     parsed.map_err(|error| match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
             // A closed stdout has no reader.
@@ -362,7 +374,9 @@ pub fn read<A: Parser>() -> Result<A, Failure> {
 
 /// Lets every option that is a path begin with `~`.
 fn with_expanded_paths(command: clap::Command) -> clap::Command {
-    let expanded = |arg: clap::Arg| match arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
+    let expanded = |arg: clap::Arg| match arg.get_value_parser().type_id()
+        == TypeId::of::<PathBuf>()
+    {
         true => arg.value_parser(PathBufValueParser::new().try_map(|path| paths::expand(&path))),
         false => arg,
     };
@@ -391,9 +405,11 @@ pub(crate) fn print_completion(shell: Shell) -> Result<(), Failure> {
 /// What clap says in several lines, in one: what is wrong and its tips, without the usage.
 fn summary(rendered: &str) -> String {
     let said = rendered.strip_prefix("error: ").unwrap_or(rendered);
-    let end = ["\n\nUsage:", "\n\nFor more information"].iter().filter_map(|mark| said.find(mark)).min();
+    let end =
+        ["\n\nUsage:", "\n\nFor more information"].iter().filter_map(|mark| said.find(mark)).min();
     let said = said[..end.unwrap_or(said.len())].replace("\n\n", "; ");
-    let strange = said.chars().find_map(describe_lookalike).map(|what| format!("; there is {what}"));
+    let strange =
+        said.chars().find_map(describe_lookalike).map(|what| format!("; there is {what}"));
     let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
     format!("{said}{}; `--help` shows what can be given", strange.unwrap_or_default())
 }

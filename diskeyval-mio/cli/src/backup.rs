@@ -56,7 +56,10 @@ impl Read for Input {
 }
 
 /// Passes a backup to a reader.
-fn read<T>(path: &Path, reader: fn(Input, &Path) -> Result<T, BackupError>) -> Result<T, BackupError> {
+fn read<T>(
+    path: &Path,
+    reader: fn(Input, &Path) -> Result<T, BackupError>,
+) -> Result<T, BackupError> {
     let input = Input::open(path)?;
     let _progress = input.progress();
     reader(input, path)
@@ -64,14 +67,19 @@ fn read<T>(path: &Path, reader: fn(Input, &Path) -> Result<T, BackupError>) -> R
 
 pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
     match command {
-        BackupCommand::Export { file, prefix, to } => export::run(file, prefix.as_encoded_bytes(), to),
+        BackupCommand::Export { file, prefix, to } => {
+            export::run(file, prefix.as_encoded_bytes(), to)
+        }
         BackupCommand::Verify { file } => {
             let BackupSummary { cluster, revision, keys, date } =
                 read(file, verify_backup).map_err(failed_check)?;
             let date = date.map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
             let keys = count(keys, "key", "keys");
             // Stdout may be closed.
-            let _ = writeln!(io::stdout(), "ok: {keys} of revision {revision} of cluster {cluster}{date}");
+            let _ = writeln!(
+                io::stdout(),
+                "ok: {keys} of revision {revision} of cluster {cluster}{date}"
+            );
             Ok(())
         }
     }
@@ -89,7 +97,8 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
     let restored = restore_named(backup, &data, id, above, &cluster).map_err(failure)?;
     drop(progress);
     let text = format!(
-        "{keys} of revision {} restored: {} is the only member of cluster {}, from revision {}; start it with --data {}",
+        "{keys} of revision {} restored: {} is the only member of cluster {}, from revision {}; \
+         start it with --data {}",
         restored.kept,
         restored.node,
         restored.cluster,
@@ -104,13 +113,15 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
 /// Says when the backup was made, and what the time since has done to its keys.
 fn age(date: Option<Duration>, now: Duration, expired: usize) -> String {
     let Some(date) = date else {
-        return "the backup has no date, so keys live as long as they had left when it was made".into();
+        return "the backup has no date, so keys live as long as they had left when it was made"
+            .into();
     };
     let keys = if expired == 1 { "key has" } else { "keys have" };
     let text = format!("the backup was made at {}; {expired} {keys} expired since", utc(date));
     match date > now {
         true => format!(
-            "{text}. That date is in the future, so no time was counted: check the clocks of both machines"
+            "{text}. That date is in the future, so no time was counted: check the clocks of both \
+             machines"
         ),
         false => text,
     }

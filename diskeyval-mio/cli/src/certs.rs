@@ -12,10 +12,12 @@ use crate::terminal::for_shell;
 
 pub(crate) fn run(args: &CertsArgs) -> Result<(), Failure> {
     let secret = secret(&args.secret_file, &None)?;
-    let written = certs::write_for_hosts(&args.dir, secret.as_ref(), &args.nodes, &args.client, &args.host)
-        .map_err(failure)?;
-    report(&written, args.secret_file.is_some(), &mut io::stdout().lock())
-        .map_err(|error| Failure::failed(format!("the certificates are written, but not reported: {error}")))
+    let written =
+        certs::write_for_hosts(&args.dir, secret.as_ref(), &args.nodes, &args.client, &args.host)
+            .map_err(failure)?;
+    report(&written, args.secret_file.is_some(), &mut io::stdout().lock()).map_err(|error| {
+        Failure::failed(format!("the certificates are written, but not reported: {error}"))
+    })
 }
 
 fn failure(error: CertsError) -> Failure {
@@ -34,7 +36,11 @@ fn report(written: &Written, is_derived: bool, out: &mut impl Write) -> io::Resu
         writeln!(out, "CA: {ca} (of the secret)")?;
     } else if written.new_ca {
         let key = written.ca.with_file_name("ca-key.pem");
-        writeln!(out, "CA: {ca}, {} (new; keep the key away from the nodes' machines)", key.display())?;
+        writeln!(
+            out,
+            "CA: {ca}, {} (new; keep the key away from the nodes' machines)",
+            key.display()
+        )?;
     } else {
         writeln!(out, "CA: {ca} (was there, and signed these)")?;
     }
@@ -47,7 +53,10 @@ fn report(written: &Written, is_derived: bool, out: &mut impl Write) -> io::Resu
             [&files.cert, &files.key, &written.ca].map(|path| for_shell(&path.to_string_lossy()));
         let name = files.identity.to_string().replacen("client/", "", 1);
         writeln!(out, "start the nodes with `--allow-client {name}`, and use them:")?;
-        writeln!(out, "  diskeyval client --connect HOST:PORT --cert {cert} --key {key} --ca {ca} get KEY")?;
+        writeln!(
+            out,
+            "  diskeyval client --connect HOST:PORT --cert {cert} --key {key} --ca {ca} get KEY"
+        )?;
     }
     out.flush()
 }

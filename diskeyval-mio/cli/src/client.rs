@@ -26,10 +26,14 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     }
     let client = Client::connect(config(args)?).map_err(explain)?;
     let done = match &call {
-        Some(call) if let Some(Command::Watch { range }) = &call.for_node => watch(&client, range.clone()),
+        Some(call) if let Some(Command::Watch { range }) = &call.for_node => {
+            watch(&client, range.clone())
+        }
         Some(call) => commands::run(&mut InProcess::new(&client), call, Source::Arguments),
         None if io::stdin().is_terminal() => {
-            prompt::talk(Owner::Client, Operate::id(&client).as_str(), || Ok(InProcess::new(&client)))
+            prompt::talk(Owner::Client, Operate::id(&client).as_str(), || {
+                Ok(InProcess::new(&client))
+            })
         }
         None => commands::run_stdin(&mut InProcess::new(&client)),
     };
@@ -61,28 +65,39 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
     let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
     let with_files = |cert: &Path, key: &Path, ca: &Path| {
         let name = read_name(cert)?;
-        if let Some(other) = args.name.as_ref().filter(|given| **given != name && args.cert.is_some()) {
+        if let Some(other) =
+            args.name.as_ref().filter(|given| **given != name && args.cert.is_some())
+        {
             return Err(Failure::input(format!(
                 "--cert names the client {name}, and --name says {other}: leave out --name"
             )));
         }
         Ok::<_, Failure>(named(&name)?.tls_files(&text_of(cert)?, &text_of(key)?, &text_of(ca)?))
     };
-    let mut config =
-        match (secret(&args.secret_file, &args.secret)?, &args.certs, &args.cert, &args.key, &args.ca) {
-            (Some(secret), ..) => {
-                let mut config = named(args.name.as_deref().unwrap_or("admin"))?;
-                config.secret = Some(secret);
-                config
-            }
-            (None, Some(dir), ..) => {
-                let name = args.name.clone().map_or_else(|| only_client(dir), Ok)?;
-                let file = |ending: &str| dir.join(format!("client-{name}{ending}.pem"));
-                with_files(&file(""), &file("-key"), &dir.join("ca.pem"))?
-            }
-            (None, None, Some(cert), Some(key), Some(ca)) => with_files(cert, key, ca)?,
-            _ => return Err(Failure::input("give --secret-file, or --certs, or --cert, --key and --ca")),
-        };
+    let mut config = match (
+        secret(&args.secret_file, &args.secret)?,
+        &args.certs,
+        &args.cert,
+        &args.key,
+        &args.ca,
+    ) {
+        (Some(secret), ..) => {
+            let mut config = named(args.name.as_deref().unwrap_or("admin"))?;
+            config.secret = Some(secret);
+            config
+        }
+        (None, Some(dir), ..) => {
+            let name = args.name.clone().map_or_else(|| only_client(dir), Ok)?;
+            let file = |ending: &str| dir.join(format!("client-{name}{ending}.pem"));
+            with_files(&file(""), &file("-key"), &dir.join("ca.pem"))?
+        }
+        (None, None, Some(cert), Some(key), Some(ca)) => with_files(cert, key, ca)?,
+        _ => {
+            return Err(Failure::input(
+                "give --secret-file, or --certs, or --cert, --key and --ca",
+            ));
+        }
+    };
     config.nodes.clone_from(&args.connect);
     if let Some(timeout) = args.timeout_ms {
         config.timeout = timeout;
@@ -102,7 +117,9 @@ fn only_client(dir: &Path) -> Result<String, Failure> {
     names.small_sort();
     match &names[..] {
         [name] => Ok(name.clone()),
-        [] => Err(bad("there is no certificate of a client: `diskeyval certs --client NAME` makes one")),
+        [] => Err(bad(
+            "there is no certificate of a client: `diskeyval certs --client NAME` makes one",
+        )),
         _ => Err(bad(&format!("choose one of its clients with --name: {}", names.join(", ")))),
     }
 }

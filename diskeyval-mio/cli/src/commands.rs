@@ -14,8 +14,8 @@ use std::io::{self, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
-    Call, CallerCommand, Command, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command, error_reply,
-    list_commands, list_in_one_line, not_for_clients, read_command,
+    Call, CallerCommand, Command, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command,
+    error_reply, list_commands, list_in_one_line, not_for_clients, read_command,
 };
 use diskeyval_proto::internal::{Action, BatchExt, OpExt};
 
@@ -58,7 +58,8 @@ pub(crate) trait Target {
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);
 
-    /// Returns how many locks and leased keys the last export has left out. A node of the release before does not tell.
+    /// Returns how many locks and leased keys the last export has left out. A node of the release
+    /// before does not tell.
     fn count_spared(&mut self) -> Option<u64>;
 
     /// Returns the options by which `ctl` reaches this node, each with a space after it.
@@ -93,7 +94,8 @@ pub(crate) fn read_arguments(words: &[OsString]) -> Result<Option<Call>, Mistake
     (!words.is_empty()).then(|| Call::of_words(&words)).transpose()
 }
 
-/// Returns `true` if the arguments of this process ask for a backup, an export, a recording or a raw value on stdout.
+/// Returns `true` if the arguments of this process ask for a backup, an export, a recording or a
+/// raw value on stdout.
 pub(crate) fn prints_a_file(words: &[OsString]) -> bool {
     let Ok(Some(call)) = read_arguments(words) else { return false };
     match &call.for_caller {
@@ -130,7 +132,8 @@ pub(crate) fn help(call: &Call, is_client: bool) -> Option<Result<(), Failure>> 
 
 /// Carries out a command, and prints its answer.
 pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Result<(), Failure> {
-    // Sessions end before this. As an argument, it would end `ctl` and let a script believe that the node has stopped.
+    // Sessions end before this. As an argument, it would end `ctl` and let a script believe that
+    // the node has stopped.
     if call.given.row.name() == "quit" {
         return Err(reject(
             "`quit` only ends a prompt or a file of commands: `ctl shutdown` stops the node"
@@ -163,7 +166,8 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
         && call.given.row.name() != "help"
     {
         log::warning(
-            "the node is of an older version, which lacks this form of the command: update it, or ask another node",
+            "the node is of an older version, which lacks this form of the command: update it, or \
+             ask another node",
         );
     }
     let printed = answer.printed.take().unwrap_or_else(|| {
@@ -174,7 +178,9 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
     outcome(&answer.kept)?;
     check_effect(call, &answer.kept)?;
     // The exit code of a refusal would deny the effect.
-    printed.map_err(|failure| if call.given.row.only_reads() { failure } else { failure.after_an_effect() })
+    printed.map_err(
+        |failure| if call.given.row.only_reads() { failure } else { failure.after_an_effect() },
+    )
 }
 
 /// Fails for an answer that is no refusal, and yet says that nothing was done.
@@ -187,7 +193,8 @@ fn check_effect(call: &Call, answer: &[u8]) -> Result<(), Failure> {
                 return Ok(());
             }
             let operations = batch.operations();
-            let mut results = operations.iter().zip(answer["results"].as_array().into_iter().flatten());
+            let mut results =
+                operations.iter().zip(answer["results"].as_array().into_iter().flatten());
             let has_failed_check = results.any(|(op, result)| {
                 matches!(op.action(), Action::Check | Action::CheckCount { .. })
                     && result != "ok"
@@ -200,14 +207,16 @@ fn check_effect(call: &Call, answer: &[u8]) -> Result<(), Failure> {
     Err(Failure::answered(failed, answer))
 }
 
-/// Carries out the commands on stdin, up to `quit`. The first one that fails determines the exit code.
+/// Carries out the commands on stdin, up to `quit`. The first one that fails determines the exit
+/// code.
 pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
     if terminal::is_stdin_a_null_device() {
         return Err(Failure::input(
             "there is no command: give one as arguments, or on stdin; `--help` lists them",
         ));
     }
-    let mut input = lines::decoded(io::stdin()).map_err(|error| files::unreadable("stdin", &error))?;
+    let mut input =
+        lines::decoded(io::stdin()).map_err(|error| files::unreadable("stdin", &error))?;
     let (mut first_failure, is_cut) = (None, Cell::new(false));
     let is_last_line_whole = || {
         is_cut.set(terminal::has_caller_left());
@@ -216,7 +225,8 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
     for number in 1_u64.. {
         // The end of a longer line may never come.
         let mut bounded = input.by_ref().take(LONGEST as u64 + 1);
-        let line = read_command(&mut bounded, LONGEST, &is_last_line_whole).map_err(Failure::failed)?;
+        let line =
+            read_command(&mut bounded, LONGEST, &is_last_line_whole).map_err(Failure::failed)?;
         let is_too_long = line == Line::TooLong;
         let done = match line {
             Line::End if is_cut.get() => Err(Failure::input(
@@ -224,7 +234,8 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
             )),
             Line::End => break,
             Line::TooLong => Err(Failure::input(format!(
-                "the line is longer than {LONGEST} bytes, so the commands from here on were not run: check that this is a file of commands"
+                "the line is longer than {LONGEST} bytes, so the commands from here on were not \
+                 run: check that this is a file of commands"
             ))),
             Line::Whole(line) => match Call::parse(&line).map_err(reject) {
                 Ok(Some(call)) if call.given.row.name() == "quit" => break,
@@ -236,7 +247,8 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
             },
         };
         if let Some(failure) = done.err().filter(|failure| !failure.is_success()) {
-            first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
+            first_failure
+                .get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
             if target.is_lost() || is_cut.get() || is_too_long {
                 break;
             }

@@ -9,7 +9,9 @@ use std::{env, io};
 
 use diskeyval_host::options::variables::Variables;
 use diskeyval_host::options::{self, Given, Unusable};
-use diskeyval_host::{check_replaced_directory, check_switches, choose_id, is_off_in_vain, read_pem};
+use diskeyval_host::{
+    check_replaced_directory, check_switches, choose_id, is_off_in_vain, read_pem,
+};
 use diskeyval_mio::{Config, ConfigError, Discovery, Secret, StartError, StorageFault};
 use diskeyval_proto::internal::ConfigExt;
 
@@ -20,12 +22,15 @@ use file::from_file;
 
 /// Returns the variables of this process.
 pub(crate) fn environment() -> Result<Variables, Failure> {
-    let named = || env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
+    let named =
+        || env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
     match named().find(|(name, value)| name.starts_with("DISKEYVAL_") && value.to_str().is_none()) {
-        Some((name, _)) => Err(Failure::input(format!("the value of {name} is no text: use UTF-8"))),
-        None => {
-            Ok(Variables::of(named().filter_map(|(name, value)| Some((name, value.into_string().ok()?)))))
+        Some((name, _)) => {
+            Err(Failure::input(format!("the value of {name} is no text: use UTF-8")))
         }
+        None => Ok(Variables::of(
+            named().filter_map(|(name, value)| Some((name, value.into_string().ok()?))),
+        )),
     }
 }
 
@@ -33,15 +38,20 @@ pub(crate) fn environment() -> Result<Variables, Failure> {
 fn given(args: &NodeArgs, variables: &Variables) -> Result<Vec<Given>, Failure> {
     let is_flag = |name| args.flags.iter().any(|flag| flag.option.name() == name);
     let mut given = variables.given();
-    given.retain(|variable| !is_flag(variable.option.name()) && !variable.option.alternatives().any(is_flag));
+    given.retain(|variable| {
+        !is_flag(variable.option.name()) && !variable.option.alternatives().any(is_flag)
+    });
     given.extend_from_slice(&args.flags);
-    for path in given.iter_mut().filter(|one| matches!(one.option.value(), Some("FILE" | "DIR" | "PATH"))) {
+    for path in
+        given.iter_mut().filter(|one| matches!(one.option.value(), Some("FILE" | "DIR" | "PATH")))
+    {
         let name = path.spell(path.option.name());
         if path.value.is_empty() {
             return Err(Failure::input(format!("{name} is empty: is a variable not set?")));
         }
         path.value = text_of(
-            &paths::expand(path.value.as_ref()).map_err(|why| Failure::input(format!("{name}: {why}")))?,
+            &paths::expand(path.value.as_ref())
+                .map_err(|why| Failure::input(format!("{name}: {why}")))?,
         )?;
     }
     Ok(given)
@@ -54,7 +64,8 @@ fn value_of<'g>(given: &'g [Given], name: &str) -> Option<&'g str> {
 /// Applies options to those of the file, or to the defaults.
 fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
     let has_any = |names: &[&str]| names.iter().any(|name| value_of(given, name).is_some());
-    let id = value_of(given, "id").or(has_any(&["discover", "alone"]).then_some(Discovery::DRAWN_ID));
+    let id =
+        value_of(given, "id").or(has_any(&["discover", "alone"]).then_some(Discovery::DRAWN_ID));
     let mut config = file.map_or_else(
         || Config::new(Discovery::DRAWN_ID).map_err(Failure::input),
         |path| from_file(path, id),
@@ -78,7 +89,11 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
     let warnings = overridden_settings(&of_file, given, &config);
     config.warnings_mut().extend(warnings);
     if let Some(kept) = &of_file.persistence {
-        note_replaced_directory("`persistence.dir` of the file", Path::new(&kept.dir), &mut config)?;
+        note_replaced_directory(
+            "`persistence.dir` of the file",
+            Path::new(&kept.dir),
+            &mut config,
+        )?;
     }
     match file.is_some()
         || config.alone
@@ -87,12 +102,14 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
     {
         true => Ok(config),
         false => Err(Failure::input(
-            "give --discover HOST:PORT; or --alone, for development; or --id and --listen, for a fixed member",
+            "give --discover HOST:PORT; or --alone, for development; or --id and --listen, for a \
+             fixed member",
         )),
     }
 }
 
-/// Returns a warning for each surprise in the way in which options and a file have combined to `config`.
+/// Returns a warning for each surprise in the way in which options and a file have combined to
+/// `config`.
 fn overridden_settings(of_file: &Config, given: &[Given], config: &Config) -> Vec<String> {
     let mut warnings = Vec::new();
     for one in given.iter().filter(|one| is_off_in_vain(one, config)) {
@@ -102,22 +119,41 @@ fn overridden_settings(of_file: &Config, given: &[Given], config: &Config) -> Ve
             one.value
         ));
     }
-    if config.discovery.is_some() && !config.alone && of_file.port == 0 && value_of(given, "listen").is_none()
+    if config.discovery.is_some()
+        && !config.alone
+        && of_file.port == 0
+        && value_of(given, "listen").is_none()
     {
         if config.port == 0 {
-            warnings.push("the file has `discovery`, but no `port`, so the node takes a free port, which the other replicas do not find: set `host` and `port`".into());
+            warnings.push(
+                "the file has `discovery`, but no `port`, so the node takes a free port, which \
+                 the other replicas do not find: set `host` and `port`"
+                    .into(),
+            );
         } else if of_file.host != config.host && of_file.host != "127.0.0.1" {
-            warnings.push("`host` of the file has no effect without `port`, so the node listens on all addresses: set `port`".into());
+            warnings.push(
+                "`host` of the file has no effect without `port`, so the node listens on all \
+                 addresses: set `port`"
+                    .into(),
+            );
         }
     }
     warnings
 }
 
-/// Refuses or warns if the node does not keep its data in the directory `unused`, which `source` names.
+/// Refuses or warns if the node does not keep its data in the directory `unused`, which `source`
+/// names.
 ///
-/// The image and the systemd unit always give `--data`. That has to win, since existing nodes have their data there.
-fn note_replaced_directory(source: &str, unused: &Path, config: &mut Config) -> Result<(), Failure> {
-    let Some(used) = config.persistence.as_ref().map(|kept| PathBuf::from(&kept.dir)) else { return Ok(()) };
+/// The image and the systemd unit always give `--data`. That has to win, since existing nodes have
+/// their data there.
+fn note_replaced_directory(
+    source: &str,
+    unused: &Path,
+    config: &mut Config,
+) -> Result<(), Failure> {
+    let Some(used) = config.persistence.as_ref().map(|kept| PathBuf::from(&kept.dir)) else {
+        return Ok(());
+    };
     let resolved = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
     if resolved(&used) == resolved(unused) {
         return Ok(());
@@ -131,7 +167,8 @@ fn note_replaced_directory(source: &str, unused: &Path, config: &mut Config) -> 
     Ok(())
 }
 
-/// Combines all sources, and checks the result. A flag overrides a variable, and a variable the file.
+/// Combines all sources, and checks the result. A flag overrides a variable, and a variable the
+/// file.
 pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config, Failure> {
     let given = given(args, variables)?;
     let mut config = combine(args.config.as_deref(), &given)?;
@@ -153,15 +190,24 @@ pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config,
     }
     if config.tls.is_none() && config.tls_files.is_none() && config.secret.is_none() {
         return Err(Failure::input(
-            "there are no certificates: give a secret as --secret-file, or their directory as --certs",
+            "there are no certificates: give a secret as --secret-file, or their directory as \
+             --certs",
         ));
     }
     Ok(config)
 }
 
 /// Returns the secret of the cluster, from its file or from `DISKEYVAL_SECRET`.
-pub(crate) fn secret(file: &Option<PathBuf>, text: &Option<String>) -> Result<Option<Secret>, Failure> {
-    Ok(file.as_deref().map(text_of).transpose()?.map(Secret::File).or(text.clone().map(Secret::Text)))
+pub(crate) fn secret(
+    file: &Option<PathBuf>,
+    text: &Option<String>,
+) -> Result<Option<Secret>, Failure> {
+    Ok(file
+        .as_deref()
+        .map(text_of)
+        .transpose()?
+        .map(Secret::File)
+        .or(text.clone().map(Secret::Text)))
 }
 
 /// Explains why a node does not start.
@@ -178,24 +224,28 @@ pub(crate) fn explain(error: StartError) -> Failure {
 
 /// Names the first file that cannot be read, with the command that creates it.
 fn check_certificates(config: &Config, dir: &str) -> Result<(), Failure> {
-    config.tls_files.iter().flat_map(|files| [&files.ca, &files.cert, &files.key]).try_for_each(|path| {
-        read_pem(path.as_ref()).map(drop).map_err(|error| {
-            let remedy = match error.kind() {
-                io::ErrorKind::NotFound => format!(
-                    "; `diskeyval certs --dir {dir} {}` makes certificates, or is this the wrong directory?",
-                    config.node_id
-                ),
-                io::ErrorKind::PermissionDenied => "; let this user read it".to_owned(),
-                _ => String::new(),
-            };
-            Failure::input(format!("cannot read {path}: {error}{remedy}"))
-        })
-    })
+    config.tls_files.iter().flat_map(|files| [&files.ca, &files.cert, &files.key]).try_for_each(
+        |path| {
+            read_pem(path.as_ref()).map(drop).map_err(|error| {
+                let remedy = match error.kind() {
+                    io::ErrorKind::NotFound => format!(
+                        "; `diskeyval certs --dir {dir} {}` makes certificates, or is this the \
+                         wrong directory?",
+                        config.node_id
+                    ),
+                    io::ErrorKind::PermissionDenied => "; let this user read it".to_owned(),
+                    _ => String::new(),
+                };
+                Failure::input(format!("cannot read {path}: {error}{remedy}"))
+            })
+        },
+    )
 }
 
 /// Returns a path as text, as options need it.
 pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
-    let text =
-        path.to_str().ok_or_else(|| Failure::input(format!("{} is a name that is no text", path.display())));
+    let text = path
+        .to_str()
+        .ok_or_else(|| Failure::input(format!("{} is a name that is no text", path.display())));
     text.map(str::to_owned)
 }

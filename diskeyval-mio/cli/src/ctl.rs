@@ -26,7 +26,8 @@ use crate::terminal::for_shell;
 use backoff::Backoff;
 use liveness::Answers;
 
-/// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no further connections to find out.
+/// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no
+/// further connections to find out.
 const WATCH_WAIT: Duration = Duration::from_secs(5);
 
 /// How long `ctl` waits for a sign of life, unless --timeout-ms is given.
@@ -49,15 +50,19 @@ pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
         Some(call) if let Some(Command::Watch { .. }) = &call.for_node => {
             let mut watch = Watch::of(&call);
             loop {
-                commands::print_part(watch.next_lines(&mut node, WATCH_WAIT.as_secs())?.as_bytes())?;
+                commands::print_part(
+                    watch.next_lines(&mut node, WATCH_WAIT.as_secs())?.as_bytes(),
+                )?;
             }
         }
         Some(call) => commands::run(&mut node, &call, Source::Arguments),
         None if io::stdin().is_terminal() => {
-            let status: Value =
-                serde_json::from_slice(&node.request(&Call::of("status", &[])?)?).unwrap_or_default();
+            let status: Value = serde_json::from_slice(&node.request(&Call::of("status", &[])?)?)
+                .unwrap_or_default();
             drop(node);
-            prompt::talk(Owner::Ctl, status["nodeId"].as_str().unwrap_or("ctl"), || Connection::open(args))
+            prompt::talk(Owner::Ctl, status["nodeId"].as_str().unwrap_or("ctl"), || {
+                Connection::open(args)
+            })
         }
         None => commands::run_stdin(&mut node),
     }
@@ -79,7 +84,8 @@ struct Connection<'a> {
 #[derive(Clone, Copy, PartialEq)]
 enum State {
     Open,
-    /// The node has closed this connection, since it has too many. The next command needs another one.
+    /// The node has closed this connection, since it has too many. The next command needs another
+    /// one.
     TurnedAway,
     Lost,
 }
@@ -89,11 +95,13 @@ impl Connection<'_> {
         let (option, at, socket) = match (&args.control, &args.data) {
             (Some(path), _) => ("control", path, path.clone()),
             (None, Some(dir)) => ("data", dir, dir.join(CONTROL_SOCKET)),
-            (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
+            (None, None) => {
+                return Err(Failure::input("there is no node: give its directory as --data"));
+            }
         };
         let timeout = args.timeout_ms.unwrap_or(PATIENCE);
-        let stream =
-            liveness::connect_within(&socket, timeout).map_err(|error| unreachable(at, &socket, &error))?;
+        let stream = liveness::connect_within(&socket, timeout)
+            .map_err(|error| unreachable(at, &socket, &error))?;
         let answers = BufReader::new(Answers::new(stream, socket.clone(), timeout));
         Ok(Connection {
             named_by: (option, at),
@@ -116,7 +124,8 @@ impl Connection<'_> {
         self.exchange_into(line, &mut answer).map(|()| answer)
     }
 
-    /// Sends a line, and copies the next line of the node. While the node has too many callers, it repeats that until the timeout.
+    /// Sends a line, and copies the next line of the node. While the node has too many callers, it
+    /// repeats that until the timeout.
     fn exchange_into(&mut self, line: &[u8], to: &mut impl Write) -> io::Result<()> {
         let mut backoff = Backoff::within(self.timeout);
         loop {
@@ -126,7 +135,8 @@ impl Connection<'_> {
                     self.state = State::Lost;
                     return writeln!(
                         to,
-                        "refused: the node has closed the connection, and cannot be reached again: {error}"
+                        "refused: the node has closed the connection, and cannot be reached \
+                         again: {error}"
                     );
                 }
                 if self.is_introduced {
@@ -198,7 +208,8 @@ impl Connection<'_> {
     }
 
     fn introduce(&mut self) -> Result<(), Failure> {
-        self.exchange(introduction().as_bytes()).map_err(|error| Failure::failed(self.give_up(&error)))?;
+        self.exchange(introduction().as_bytes())
+            .map_err(|error| Failure::failed(self.give_up(&error)))?;
         self.is_introduced = true;
         Ok(())
     }
@@ -221,7 +232,8 @@ fn introduction() -> String {
     format!("attached by process {} of {user}", std::process::id())
 }
 
-const FROZEN: &str = "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
+const FROZEN: &str =
+    "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
 
 impl Target for Connection<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
@@ -231,14 +243,17 @@ impl Target for Connection<'_> {
         if call.given.row.form.starts_with("unlock --force") {
             self.introduce()?;
         }
-        let progress =
-            matches!(call.for_node, Some(Command::Change(_))).then(|| catching_up::show(&self.socket));
-        let line = if call.given.row.name() == "init" { self.init_line("init") } else { call.line() };
+        let progress = matches!(call.for_node, Some(Command::Change(_)))
+            .then(|| catching_up::show(&self.socket));
+        let line =
+            if call.given.row.name() == "init" { self.init_line("init") } else { call.line() };
         let done = self.exchange_into(&line, answer);
         drop(progress);
         done.map_err(|error| match self.give_up(&error) {
             why @ (FROZEN | CUT_OFF) if call.given.row.only_reads() => Failure::failed(why),
-            why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
+            why => {
+                Failure::unknown(format!("{why}: whether the command had its effect is not known"))
+            }
         })
     }
 
@@ -274,7 +289,8 @@ impl Target for Connection<'_> {
     }
 
     fn count_spared(&mut self) -> Option<u64> {
-        let answer = self.exchange(b"attached spared").map_err(|error| self.give_up(&error)).ok()?;
+        let answer =
+            self.exchange(b"attached spared").map_err(|error| self.give_up(&error)).ok()?;
         str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("ok ")?.parse().ok()
     }
 
@@ -295,10 +311,12 @@ fn unreachable(at: &Path, socket: &Path, error: &io::Error) -> Failure {
     let why = match error.kind() {
         // A node writes its files again once the directory is back, but not after a restart.
         ErrorKind::NotFound if !socket.with_file_name(".").exists() => {
-            "no node is running there, or its directory was removed: then create that again before you stop the node"
+            "no node is running there, or its directory was removed: then create that again before \
+             you stop the node"
         }
         ErrorKind::NotFound => {
-            "no node is running there, or it has no control socket (an application without discovery opens one by `Config::control`)"
+            "no node is running there, or it has no control socket (an application without \
+             discovery opens one by `Config::control`)"
         }
         ErrorKind::ConnectionRefused => "the node that was running there has ended: start it again",
         ErrorKind::PermissionDenied => "only the user that runs the node can do this",

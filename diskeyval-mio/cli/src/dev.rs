@@ -20,14 +20,16 @@ use crate::{log, node};
 
 /// Run a cluster of three nodes on this machine, to try it
 ///
-/// Starts three nodes with Redis and monitor ports on 127.0.0.1, and prints what to type next. They use the ports 8051, 6381 and
-/// 9101 and the two after each, or free ones if one of these is taken. Ctrl-C stops the nodes.
+/// Starts three nodes with Redis and monitor ports on 127.0.0.1, and prints what to type next. They
+/// use the ports 8051, 6381 and 9101 and the two after each, or free ones if one of these is taken.
+/// Ctrl-C stops the nodes.
 ///
 /// Every user of this machine can read and write the keys through the Redis ports.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub struct DevArgs {
-    /// Keep data and certificates in this directory, and go on with them the next time [default: they are deleted at the end]
+    /// Keep data and certificates in this directory, and go on with them the next time [default:
+    /// they are deleted at the end]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 }
@@ -49,12 +51,18 @@ const SERVES_WITHIN: Duration = Duration::from_secs(600);
 pub(crate) fn run(args: &DevArgs) -> Result<(), Failure> {
     let (sender, endings) = mpsc::channel();
     let session = Session::new(sender);
-    session::heed_signals(&session).and_then(|()| session::heed_hangup(&session)).map_err(Failure::failed)?;
-    let no_directory = |error| Failure::failed(format!("cannot make a directory: {}", io_error_text(&error)));
+    session::heed_signals(&session)
+        .and_then(|()| session::heed_hangup(&session))
+        .map_err(Failure::failed)?;
+    let no_directory =
+        |error| Failure::failed(format!("cannot make a directory: {}", io_error_text(&error)));
     let (dir, _deleted_at_the_end) = match &args.data {
         Some(dir) => (std::path::absolute(dir).map_err(no_directory)?, None),
         None => {
-            let dir = tempfile::Builder::new().prefix("diskeyval-dev-").tempdir().map_err(no_directory)?;
+            let dir = tempfile::Builder::new()
+                .prefix("diskeyval-dev-")
+                .tempdir()
+                .map_err(no_directory)?;
             (dir.path().to_owned(), Some(dir))
         }
     };
@@ -85,8 +93,9 @@ fn make_certificates(dir: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     // A mistyped path must not put three nodes among other files, such as those of a real node.
-    let is_foreign =
-        |entry: io::Result<fs::DirEntry>| !entry.is_ok_and(|entry| entry.file_name() == "lost+found");
+    let is_foreign = |entry: io::Result<fs::DirEntry>| {
+        !entry.is_ok_and(|entry| entry.file_name() == "lost+found")
+    };
     if fs::read_dir(dir).is_ok_and(|mut entries| entries.any(is_foreign)) {
         return Err(Failure::input(format!(
             "{} has files that `dev` has not made: name a new directory",
@@ -139,14 +148,16 @@ fn start(dir: &Path) -> Result<Vec<Node>, Failure> {
 
 fn config(dir: &str, own: usize, ports: Ports) -> Result<Config, ConfigError> {
     let (name, [_, redis, monitor]) = (NAMES[own], ports[own]);
-    let members = NAMES.into_iter().zip(ports).map(|(name, [port, ..])| (name, format!("{HOST}:{port}")));
+    let members =
+        NAMES.into_iter().zip(ports).map(|(name, [port, ..])| (name, format!("{HOST}:{port}")));
     let file = |name: &str| format!("{dir}/certs/{name}.pem");
     let mut config = Config::new(name)?
         .bootstrap()
         .members(members)?
         .tls_files(&file(name), &file(&format!("{name}-key")), &file("ca"))
         .persist(&format!("{dir}/{name}"));
-    (config.redis, config.monitor) = (Some(Redis::listen(HOST, redis)?), Some(Address::new(HOST, monitor)?));
+    (config.redis, config.monitor) =
+        (Some(Redis::listen(HOST, redis)?), Some(Address::new(HOST, monitor)?));
     config.clients.push(CLIENT.parse()?);
     Ok(config)
 }
@@ -194,7 +205,8 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
     // PowerShell takes a quoted word at the start of a line for a string.
     let program = if program.starts_with('"') { format!("& {program}") } else { program };
     let path = |name: &str| for_shell(&dir.join(name).to_string_lossy());
-    let (address, redis) = (nodes[0].local_addr(), nodes[1].redis_addr().map_or(0, |address| address.port()));
+    let (address, redis) =
+        (nodes[0].local_addr(), nodes[1].redis_addr().map_or(0, |address| address.port()));
     let client = format!("{program} client --connect {address} --certs {}", path("certs"));
     let next = match cfg!(unix) {
         true => format!(
@@ -204,7 +216,7 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
         false => format!("{client} set greeting hello\n  {client} status"),
     };
     format!(
-        "Three nodes are running. Ctrl-C stops them, and {end}.\n\n{table}\n\
-         Type in another terminal:\n\n  {next}\n  redis-cli -p {redis} get greeting\n  {client} get greeting\n"
+        "Three nodes are running. Ctrl-C stops them, and {end}.\n\n{table}\nType in another \
+         terminal:\n\n  {next}\n  redis-cli -p {redis} get greeting\n  {client} get greeting\n"
     )
 }

@@ -29,7 +29,8 @@ const HALTED: u8 = 7;
 /// The cluster serves, and something is wrong.
 const DEGRADED: u8 = 8;
 
-// The exit codes of `lock K SECONDS COMMAND…` stay out of the way of the command's own, as those of `timeout` and `env` do.
+// The exit codes of `lock K SECONDS COMMAND…` stay out of the way of the command's own, as those of
+// `timeout` and `env` do.
 
 /// The lock was lost while the command ran.
 const LOCK_LOST: u8 = 123;
@@ -90,11 +91,13 @@ impl Failure {
     /// The node has halted.
     pub(crate) fn halted(fault: &Fault) -> Failure {
         // A restart reads the state anew, and tries the disk again.
-        let code = if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. } | Fault::Crashed { .. }) {
-            FAILED
-        } else {
-            HALTED
-        };
+        let code =
+            if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. } | Fault::Crashed { .. })
+            {
+                FAILED
+            } else {
+                HALTED
+            };
         Failure::new(code, format!("the node has halted: {fault}"))
     }
 
@@ -111,7 +114,10 @@ impl Failure {
     /// The answer of the node was already printed.
     pub(crate) fn answered(code: Answered, answer: &[u8]) -> Failure {
         let answer = String::from_utf8_lossy(answer.trim_ascii_end());
-        Failure { is_printed: true, ..Failure::new(code as u8, answer.trim_start_matches("error: ")) }
+        Failure {
+            is_printed: true,
+            ..Failure::new(code as u8, answer.trim_start_matches("error: "))
+        }
     }
 
     /// A command was run, and ended with this code.
@@ -166,7 +172,8 @@ impl Failure {
     pub(crate) fn report(&self) -> ExitCode {
         #[cfg(unix)]
         if self.is_interrupted {
-            // A shell takes an exit code for a sign that the program has dealt with Ctrl-C, and goes on with its script.
+            // A shell takes an exit code for a sign that the program has dealt with Ctrl-C, and
+            // goes on with its script.
             let _ = signal_hook::low_level::emulate_default_handler(signal_hook::consts::SIGINT);
         }
         if !self.why.is_empty() && !self.is_printed {
@@ -175,7 +182,8 @@ impl Failure {
         ExitCode::from(self.code)
     }
 
-    /// Prints the error of one among several commands to stderr, with the number of its line. Returns only its exit code.
+    /// Prints the error of one among several commands to stderr, with the number of its line.
+    /// Returns only its exit code.
     pub(crate) fn report_line(self, number: Option<u64>) -> Failure {
         match number {
             Some(number) if self.code != NOT_SO => {

@@ -98,7 +98,10 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
     | Operation::Restore(_)
     | Operation::Recover(_) = command
     {
-        config::environment().iter().flat_map(Variables::warnings).for_each(|warning| log::warning(&warning));
+        config::environment()
+            .iter()
+            .flat_map(Variables::warnings)
+            .for_each(|warning| log::warning(&warning));
     }
     match command {
         // These need few files, and a command that they run with a lock would inherit the limit.

@@ -53,7 +53,8 @@ pub(crate) fn is_last_line_whole() -> bool {
     !has_left
 }
 
-/// Returns the input as UTF-8, which a Windows shell may have redirected as UTF-16. Waits for the first line.
+/// Returns the input as UTF-8, which a Windows shell may have redirected as UTF-16. Waits for the
+/// first line.
 ///
 /// # Errors
 /// Also if that line shows a form that would be misread.
@@ -74,9 +75,11 @@ pub(crate) fn decoded<'r>(input: impl Read + 'r) -> io::Result<Box<dyn BufRead +
 /// The most bytes of the first line that are examined.
 const EXAMINED: u64 = 8 << 10;
 
-/// Whether a command or a line of an export follows a carriage return. Otherwise that may belong to a value.
+/// Whether a command or a line of an export follows a carriage return. Otherwise that may belong to
+/// a value.
 fn ends_lines_by_carriage_returns(start: &[u8]) -> bool {
-    let is_command = |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
+    let is_command =
+        |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
     !start.ends_with(b"\n") && start.split(|byte| *byte == b'\r').skip(1).any(is_command)
 }
 
@@ -86,13 +89,14 @@ mod tests {
 
     fn read(bytes: &[u8]) -> Result<Vec<u8>, String> {
         let mut read = Vec::new();
-        let done =
-            decoded(io::Cursor::new(bytes.to_vec())).and_then(|mut input| input.read_to_end(&mut read));
+        let done = decoded(io::Cursor::new(bytes.to_vec()))
+            .and_then(|mut input| input.read_to_end(&mut read));
         done.map(|_| read).map_err(|error| error.to_string())
     }
 
     fn utf_16(text: &str) -> [Vec<u8>; 2] {
-        [u16::to_le_bytes, u16::to_be_bytes].map(|unit| text.encode_utf16().flat_map(unit).collect())
+        [u16::to_le_bytes, u16::to_be_bytes]
+            .map(|unit| text.encode_utf16().flat_map(unit).collect())
     }
 
     #[test]
@@ -110,7 +114,9 @@ mod tests {
             assert_eq!(read(&bytes), Ok(text.into()));
         }
         // A value may hold any bytes.
-        for line in [&b"set a 1\r2\nget a\r"[..], b"set a 1\r2", b"set a 1\rget a\n", b"set a \xff\0", b""] {
+        for line in
+            [&b"set a 1\r2\nget a\r"[..], b"set a 1\r2", b"set a 1\rget a\n", b"set a \xff\0", b""]
+        {
             assert_eq!(read(line), Ok(line.into()));
         }
     }

@@ -24,7 +24,8 @@ const TOKEN: &str = "DISKEYVAL_LOCK_TOKEN";
 
 /// A lock that is held for a command.
 pub(crate) trait Tenure {
-    /// Returns until when the command may run if the lock is not renewed any more; `None` if the lock is lost.
+    /// Returns until when the command may run if the lock is not renewed any more; `None` if the
+    /// lock is lost.
     fn validity(&mut self) -> Option<Validity>;
 
     /// Releases the lock. Returns `false` if it was lost before.
@@ -34,7 +35,8 @@ pub(crate) trait Tenure {
     fn give_up(self: Box<Self>);
 }
 
-/// When a command has to get SIGTERM and SIGKILL, so that it has ended before another process can have the lock.
+/// When a command has to get SIGTERM and SIGKILL, so that it has ended before another process can
+/// have the lock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Validity {
     pub(crate) terminate_at: Instant,
@@ -56,7 +58,8 @@ impl Tenure for Lock {
     }
 
     fn release(self: Box<Self>) -> bool {
-        // Without an answer the lock ends with its time to live, and the command had it all the time.
+        // Without an answer the lock ends with its time to live, and the command had it all the
+        // time.
         wait(self.unlock()) != Err(Error::Refused(Refusal::LeaseEnded))
     }
 
@@ -81,16 +84,19 @@ impl Job<'_> {
     pub(crate) fn of(words: &[OsString]) -> Result<Option<Job<'_>>, Failure> {
         let [lock, name, seconds, rest @ ..] = words else { return Ok(None) };
         let rest = rest.strip_prefix(&[OsString::from("--")]).unwrap_or(rest);
-        let (true, [program, args @ ..]) =
-            (lock == "lock" && words[3..] != ["--help"] && !(name == "--" && words.len() == 4), rest)
-        else {
+        let (true, [program, args @ ..]) = (
+            lock == "lock" && words[3..] != ["--help"] && !(name == "--" && words.len() == 4),
+            rest,
+        ) else {
             return Ok(None);
         };
         // The shortest time is as good as none: a free lock is taken at once.
         let seconds = if seconds == "0" { OsString::from("0.01") } else { seconds.clone() };
         let call = Call::of("lock", &[name.as_encoded_bytes(), seconds.as_encoded_bytes()]);
         let call = call.map_err(|mistake| Failure::from(mistake).without_lock())?;
-        let Some(Command::Lock { name, ttl: wait }) = call.for_node.clone() else { return Ok(None) };
+        let Some(Command::Lock { name, ttl: wait }) = call.for_node.clone() else {
+            return Ok(None);
+        };
         Ok(Some(Job { name, wait, line: call.line(), program, args }))
     }
 
@@ -99,10 +105,12 @@ impl Job<'_> {
         lock_busy_reply(&self.name)
     }
 
-    /// Runs the command, and releases the lock. If that cannot be kept, the command is ended before.
+    /// Runs the command, and releases the lock. If that cannot be kept, the command is ended
+    /// before.
     pub(crate) fn run(&self, token: u64, mut lock: Box<dyn Tenure + '_>) -> Result<(), Failure> {
         let (name, program) = (text::escape(&self.name), self.program.to_string_lossy());
-        let Some(validity) = lock.validity().filter(|validity| Clock::new().now() < validity.terminate_at)
+        let Some(validity) =
+            lock.validity().filter(|validity| Clock::new().now() < validity.terminate_at)
         else {
             lock.give_up();
             let why = format!("the lock \"{name}\" was lost before {program} was started");
@@ -118,7 +126,8 @@ impl Job<'_> {
                 return Err(Failure::not_run(&program, &error));
             }
         };
-        let lost = || Failure::lock_lost(format!("the lock \"{name}\" was lost before {program} ended"));
+        let lost =
+            || Failure::lock_lost(format!("the lock \"{name}\" was lost before {program} ended"));
         let status = match ended {
             Ended::WithLock(status) => lock.release().then_some(status).ok_or_else(lost)?,
             Ended::WithoutLock => {
@@ -129,8 +138,9 @@ impl Job<'_> {
                 // What is left of the lock still keeps others out.
                 std::mem::forget(lock);
                 return Err(Failure::lock_lost(format!(
-                    "the lock \"{name}\" was lost, but {program} runs on, since this user is not permitted to signal its process {process}: \
-                     end that process, and run `lock` as a user who can"
+                    "the lock \"{name}\" was lost, but {program} runs on, since this user is not \
+                     permitted to signal its process {process}: end that process, and run `lock` \
+                     as a user who can"
                 )));
             }
         };
@@ -139,7 +149,9 @@ impl Job<'_> {
             (_, Some(SIGINT)) => Err(Failure::interrupted()),
             (code, signal) => {
                 let code = code.or(signal.map(|signal| 128 + signal));
-                Err(Failure::of_command(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)))
+                Err(Failure::of_command(
+                    code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX),
+                ))
             }
         }
     }

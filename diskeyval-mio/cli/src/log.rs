@@ -1,4 +1,5 @@
-//! What goes to stderr, one line each: events of the library, notices of a node, warnings and errors.
+//! What goes to stderr, one line each: events of the library, notices of a node, warnings and
+//! errors.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,7 +27,8 @@ pub(crate) fn start(level: LogLevel, format: LogFormat) {
         LogLevel::Trace => LevelFilter::TRACE,
     };
     IS_JSON.store(format == LogFormat::Json, Ordering::Relaxed);
-    let events = tracing_subscriber::fmt().with_max_level(level).with_target(false).with_writer(|| Lines);
+    let events =
+        tracing_subscriber::fmt().with_max_level(level).with_target(false).with_writer(|| Lines);
     match format {
         LogFormat::Text => events.init(),
         LogFormat::Json => events.json().flatten_event(true).init(),
@@ -87,8 +89,11 @@ fn format(level: &str, prefix: &str, message: &str) -> String {
 
 /// The line may contain text from an unknown peer.
 fn write_line(line: &str) {
-    let line =
-        if IS_JSON.load(Ordering::Relaxed) { text::json_line(line.to_owned()) } else { text::one_line(line) };
+    let line = if IS_JSON.load(Ordering::Relaxed) {
+        text::json_line(line.to_owned())
+    } else {
+        text::one_line(line)
+    };
     notices::print(&format!("{line}\n"));
 }
 

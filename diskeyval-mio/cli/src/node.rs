@@ -25,8 +25,8 @@ use crate::{config, lines, log, prompt, terminal};
 /// The time that an answer in progress has at the end.
 const LAST_ANSWER: Duration = Duration::from_secs(1);
 
-/// The time at the start in which no command is read, so that `ready` comes before any answer. During a
-/// longer start, `status` and `quit` work.
+/// The time at the start in which no command is read, so that `ready` comes before any answer.
+/// During a longer start, `status` and `quit` work.
 const BEFORE_READY: Duration = Duration::from_millis(500);
 
 /// The time between two log lines about catching up.
@@ -81,7 +81,8 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         }
         Ending::Quit | Ending::Signal => Ok(()),
         Ending::Removed => Err(Failure::removed(format!(
-            "{id} was removed from its cluster: to use it again, start it and add it (`add {id}=HOST:PORT`, at a member)"
+            "{id} was removed from its cluster: to use it again, start it and add it (`add \
+             {id}=HOST:PORT`, at a member)"
         ))),
         Ending::Node => Err(match (failure, fault) {
             (Some(failure), _) => failure,
@@ -152,8 +153,8 @@ impl Starting {
     }
 }
 
-/// Creates the node, with a control socket in its directory unless another one is configured. Some network
-/// file systems support no sockets; then there is none.
+/// Creates the node, with a control socket in its directory unless another one is configured. Some
+/// network file systems support no sockets; then there is none.
 pub(crate) fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
     let Some(kept) = config.persistence.as_ref().filter(|_| config.control.is_none()) else {
         return Node::with_driver(config);
@@ -177,14 +178,16 @@ pub(crate) fn drive(node: &Node, driver: Driver) -> Result<(), Failure> {
     started.map(drop).map_err(|error| cannot("start a thread", &error))
 }
 
-/// Explains what to do at another member if this node is no member: because it joins a cluster, or was
-/// removed.
+/// Explains what to do at another member if this node is no member: because it joins a cluster, or
+/// was removed.
 fn say_how_to_join(node: &Node, host: &str, advertised: Option<Address>) {
     if is_no_member(node) {
         let address = advertised.or_else(|| reached_at(node, host));
         let flag = if address.is_none() { "--no-address " } else { "" };
         let own = Member { node: node.id().clone(), address };
-        log::notice(&format!("waiting to be added: type `add {flag}{own}` at a member of the cluster"));
+        log::notice(&format!(
+            "waiting to be added: type `add {flag}{own}` at a member of the cluster"
+        ));
     }
 }
 
@@ -199,10 +202,16 @@ fn reached_at(node: &Node, host: &str) -> Option<Address> {
     Address::new(host, local.port()).ok().filter(|_| !local.ip().is_unspecified())
 }
 
-/// Ends the process if the node halts or is removed. Reports when a joining node is admitted, and each new leader
-/// if asked to.
-fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: bool) -> io::Result<()> {
-    let (events, session) = (node.events_without_changes().map_err(io::Error::other)?, session.clone());
+/// Ends the process if the node halts or is removed. Reports when a joining node is admitted, and
+/// each new leader if asked to.
+fn watch(
+    node: &Node,
+    session: &Arc<Session>,
+    reports_leaders: bool,
+    discovers: bool,
+) -> io::Result<()> {
+    let (events, session) =
+        (node.events_without_changes().map_err(io::Error::other)?, session.clone());
     // There are no events for what happened before the subscription.
     let mut known = node.status().map_or((None, Term(0)), |status| (status.leader, status.term));
     let own = node.id().clone();
@@ -215,11 +224,13 @@ fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: 
         for notice in events {
             match notice.event() {
                 Some(Event::Admitted) => serves = true,
-                // The process ends. If the node starts again from its disk, it waits to be admitted again.
+                // The process ends. If the node starts again from its disk, it waits to be admitted
+                // again.
                 Some(Event::Removed) if serves => drop(session.end(Ending::Removed)),
                 Some(Event::Removed) => {
-                    let anew =
-                        format!("it waits until it is added again: type `add {own}=HOST:PORT` at a member");
+                    let anew = format!(
+                        "it waits until it is added again: type `add {own}=HOST:PORT` at a member"
+                    );
                     log::notice(&format!("this node was removed from its cluster; {anew}"));
                 }
                 _ => {}
@@ -251,7 +262,9 @@ fn report_catching_up(node: &Node) -> io::Result<()> {
             let own = status.members.iter().find(|member| member.node_id == status.node_id);
             let behind = own.and_then(|own| match (own.snapshot_bytes, own.lag) {
                 (Some(bytes), _) => Some(format!("{} of a snapshot are received", size(bytes))),
-                (None, Some(lag @ 1..)) => Some(format!("it lacks {}", count(lag, "entry", "entries"))),
+                (None, Some(lag @ 1..)) => {
+                    Some(format!("it lacks {}", count(lag, "entry", "entries")))
+                }
                 (None, _) => None,
             });
             match behind.as_ref().filter(|_| status.leader.is_some()) {
@@ -287,7 +300,8 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
             // The node does not start.
             Err(RecvTimeoutError::Disconnected) => return,
         }
-        let served = prompt::serve(Owner::Node, node.id().as_str(), || Ok(InProcess::new(&node)), &session);
+        let served =
+            prompt::serve(Owner::Node, node.id().as_str(), || Ok(InProcess::new(&node)), &session);
         if let Err(error) = served {
             log::notice(&format!("the terminal fails: {error}"));
         }
@@ -296,16 +310,22 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
     Ok(())
 }
 
-/// Reads commands from a program. The end of the input does not stop the node, because a service has no
-/// stdin.
-fn listen(node: &Node, longest: usize, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Result<()> {
+/// Reads commands from a program. The end of the input does not stop the node, because a service
+/// has no stdin.
+fn listen(
+    node: &Node,
+    longest: usize,
+    session: &Arc<Session>,
+    is_ready: Receiver<()>,
+) -> io::Result<()> {
     let (node, session) = (node.clone(), session.clone());
     spawn_thread("lines", move || {
         if is_ready.recv_timeout(BEFORE_READY) == Err(RecvTimeoutError::Disconnected) {
             return;
         }
-        let served = lines::decoded(io::stdin())
-            .and_then(|mut input| lines::serve(&node, longest, &mut input, &mut io::stdout(), &session));
+        let served = lines::decoded(io::stdin()).and_then(|mut input| {
+            lines::serve(&node, longest, &mut input, &mut io::stdout(), &session)
+        });
         match served {
             Ok(true) => drop(session.end(Ending::Quit)),
             Ok(false) => {}

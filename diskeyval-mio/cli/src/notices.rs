@@ -1,7 +1,8 @@
 //! The way of log lines and notices: to stderr, or above the prompt.
 //!
-//! A node logs within its turns, and must not wait for a pipe that nobody reads. So its lines go through a queue, which drops the
-//! oldest ones when it is full. Other commands write at once, and keep the order with their answers.
+//! A node logs within its turns, and must not wait for a pipe that nobody reads. So its lines go
+//! through a queue, which drops the oldest ones when it is full. Other commands write at once, and
+//! keep the order with their answers.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};

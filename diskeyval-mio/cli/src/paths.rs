@@ -7,7 +7,8 @@ use diskeyval_mio::{Config, Secret};
 
 /// Returns the path with the home directory in place of a leading `~`.
 ///
-/// Earlier releases took `~` for a name, and may have put a node there: a path that exists as it is written stays.
+/// Earlier releases took `~` for a name, and may have put a node there: a path that exists as it is
+/// written stays.
 pub(crate) fn expand(path: &Path) -> Result<PathBuf, String> {
     let mut parts = path.components();
     let shown = path.display();
@@ -19,9 +20,12 @@ pub(crate) fn expand(path: &Path) -> Result<PathBuf, String> {
                 "{shown} begins with ~, and this user has no home directory: give the whole path"
             )),
         },
-        Some(Component::Normal(first)) if first.as_encoded_bytes().starts_with(b"~") => Err(format!(
-            "{shown} begins with ~, which only a shell understands here: give the whole path, or ./{shown}"
-        )),
+        Some(Component::Normal(first)) if first.as_encoded_bytes().starts_with(b"~") => {
+            Err(format!(
+                "{shown} begins with ~, which only a shell understands here: give the whole path, \
+                 or ./{shown}"
+            ))
+        }
         _ => Ok(path.to_owned()),
     }
 }
@@ -39,10 +43,9 @@ pub(crate) fn expand_all(config: &mut Config) -> Result<(), String> {
     if let Some(redis) = &mut config.redis {
         paths.extend([redis.password_file.as_mut(), redis.users_file.as_mut()]);
         paths.extend(
-            redis
-                .tls
-                .iter_mut()
-                .flat_map(|tls| [&mut tls.cert, &mut tls.key, &mut tls.client_ca].map(Option::as_mut)),
+            redis.tls.iter_mut().flat_map(|tls| {
+                [&mut tls.cert, &mut tls.key, &mut tls.client_ca].map(Option::as_mut)
+            }),
         );
     }
     for path in paths.into_iter().flatten() {

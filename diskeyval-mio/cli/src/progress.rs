@@ -50,7 +50,8 @@ impl Progress {
                 thread::sleep(INTERVAL);
                 let text: String = text::one_line(&describe()).chars().take(LONGEST).collect();
                 let text = format!("{text} ({} s)", start.elapsed().as_secs());
-                let Line::Shown(width) = &mut *line.lock().unwrap_or_else(PoisonError::into_inner) else {
+                let Line::Shown(width) = &mut *line.lock().unwrap_or_else(PoisonError::into_inner)
+                else {
                     return;
                 };
                 *width = text.chars().count().max(*width);

@@ -46,8 +46,8 @@ pub(crate) fn talk<T: Target>(
     served.map_err(Failure::failed)
 }
 
-/// Reads commands and prints the answers until the person ends the session. Each command has a connection of its own, so the prompt
-/// of `ctl` outlasts a restart of its node.
+/// Reads commands and prints the answers until the person ends the session. Each command has a
+/// connection of its own, so the prompt of `ctl` outlasts a restart of its node.
 pub(crate) fn serve<T: Target>(
     owner: Owner,
     name: &str,
@@ -73,7 +73,9 @@ pub(crate) fn serve<T: Target>(
         let _busy = session.busy();
         let done = match Call::parse(line.as_bytes()).map_err(commands::reject) {
             Ok(Some(call)) => match call.for_node {
-                Some(Command::Shutdown) if owner == Owner::Node || call.given.row.name() == "quit" => {
+                Some(Command::Shutdown)
+                    if owner == Owner::Node || call.given.row.name() == "quit" =>
+                {
                     return Ok(());
                 }
                 Some(Command::Watch { .. }) => watch(Watch::of(&call), &connect, &mut editor),
@@ -97,7 +99,9 @@ fn run<T: Target>(
     editor: &mut DefaultEditor,
 ) -> Result<(), Failure> {
     let dry_run = call.as_dry_run();
-    dry_run.iter().try_for_each(|dry_run| commands::run(&mut connect()?, dry_run, Source::Prompt))?;
+    dry_run
+        .iter()
+        .try_for_each(|dry_run| commands::run(&mut connect()?, dry_run, Source::Prompt))?;
     if dry_run.is_some() {
         let question = if call.given.row.form.starts_with("delete --prefix") {
             "Delete so many keys?"

@@ -21,7 +21,9 @@ pub(crate) fn run(args: &RecoverArgs) -> Result<(), Failure> {
 
 fn failure(error: RecoverError) -> Failure {
     match error {
-        RecoverError::Directory(error @ StartError::DirectoryInUse { .. }) => Failure::failed(error),
+        RecoverError::Directory(error @ StartError::DirectoryInUse { .. }) => {
+            Failure::failed(error)
+        }
         RecoverError::Directory(error) => Failure::input(error),
         error => Failure::failed(error),
     }
@@ -33,7 +35,9 @@ fn tell(lines: &[String]) -> Result<(), Failure> {
     match told {
         // Stdout was closed on purpose.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        told => told.map_err(|error| Failure::failed(format!("cannot write the report to stdout: {error}"))),
+        told => told.map_err(|error| {
+            Failure::failed(format!("cannot write the report to stdout: {error}"))
+        }),
     }
 }
 
@@ -50,7 +54,8 @@ fn report(found: &Recovery) -> Vec<String> {
             format!("doubtful: nothing here shows what was committed; some of that {what}")
         } else {
             format!(
-                "doubtful: it is certain that entry {committed} was committed; what comes after it {what}"
+                "doubtful: it is certain that entry {committed} was committed; what comes after \
+                 it {what}"
             )
         });
     }
@@ -65,20 +70,27 @@ fn report(found: &Recovery) -> Vec<String> {
         format!("any write that was acknowledged after entry {kept}, by this node or by others")
     };
     lines.push(format!("lost: {lost}"));
-    let from =
-        |damage: &Damage| format!("left out: {} from byte {} on: {}", damage.file, damage.at, damage.what);
+    let from = |damage: &Damage| {
+        format!("left out: {} from byte {} on: {}", damage.file, damage.at, damage.what)
+    };
     lines.extend(found.left_out.iter().map(from));
     lines
 }
 
 fn what_was_done(done: &Recovered) -> Vec<String> {
-    let Recovered { report: Recovery { node, cluster, revision, .. }, set_aside, prefix, .. } = done;
+    let Recovered { report: Recovery { node, cluster, revision, .. }, set_aside, prefix, .. } =
+        done;
     vec![
-        format!("{node} is the only member of cluster {cluster}, from revision {revision}: start it as before"),
+        format!(
+            "{node} is the only member of cluster {cluster}, from revision {revision}: start it \
+             as before"
+        ),
         format!("quarantined: {set_aside} files ({prefix}…); remove them once nobody needs them"),
-        "the other nodes belong to the former cluster: move their directories away before you start them. Without discovery, add them then (`add`, `promote`)"
+        "the other nodes belong to the former cluster: move their directories away before you \
+         start them. Without discovery, add them then (`add`, `promote`)"
             .to_owned(),
-        "if a backup was restored since this node last ran, its fencing tokens were higher: to raise them again, back this node up, and restore that backup"
+        "if a backup was restored since this node last ran, its fencing tokens were higher: to \
+         raise them again, back this node up, and restore that backup"
             .to_owned(),
     ]
 }

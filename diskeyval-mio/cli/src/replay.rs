@@ -14,9 +14,9 @@ use crate::timeline::{files, with_chunks};
 
 /// Run the engine again on the full recording of a node
 ///
-/// Gives it the recorded inputs turn by turn, compares its effects with the recorded ones, and checks the rules that hold for
-/// a single node. Use the program that has written the recording: another version may act differently.
-/// `diskeyval node --record DIR` writes full recordings.
+/// Gives it the recorded inputs turn by turn, compares its effects with the recorded ones, and
+/// checks the rules that hold for a single node. Use the program that has written the recording:
+/// another version may act differently. `diskeyval node --record DIR` writes full recordings.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -35,7 +35,8 @@ pub struct ReplayArgs {
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Write the turns up to the first fault, or up to the end, to this new file as a conversation script
+    /// Write the turns up to the first fault, or up to the end, to this new file as a conversation
+    /// script
     #[arg(long, value_name = "FILE")]
     to_script: Option<PathBuf>,
 
@@ -51,7 +52,10 @@ pub(crate) fn run(args: &ReplayArgs) -> Result<(), Failure> {
         return Err(Failure::input("--to-script takes one recording: name its file"));
     };
     if fs::symlink_metadata(script).is_ok() {
-        return Err(Failure::input(format!("{} exists already: choose another name", script.display())));
+        return Err(Failure::input(format!(
+            "{} exists already: choose another name",
+            script.display()
+        )));
     }
     let ended = replay(file, &mut io::stdout())?;
     // A turn that panics cannot be written down: the script ends before it.
@@ -77,7 +81,9 @@ fn verdict(failed: usize, all: usize) -> Result<(), Failure> {
     if failed == 0 {
         Ok(())
     } else {
-        Err(Failure::failed(format!("the replay of {failed} of {all} recordings has found a fault")))
+        Err(Failure::failed(format!(
+            "the replay of {failed} of {all} recordings has found a fault"
+        )))
     }
 }
 
@@ -101,13 +107,18 @@ fn replay(file: &Path, out: &mut impl Write) -> Result<Ended, Failure> {
         }));
         let (turns, time) = (replay.turns(), replay.recorded_time().as_secs_f64());
         let at = format!("turn {turns}, {time:.6} s after the start,");
-        let ended =
-            Ended { turns, matches: matches!(last, Ok(Ok(Step::Over { .. }))), has_panicked: last.is_err() };
+        let ended = Ended {
+            turns,
+            matches: matches!(last, Ok(Ok(Step::Over { .. }))),
+            has_panicked: last.is_err(),
+        };
         let mut line = match last {
             Ok(Err(why)) => return Err(why),
             Err(panic) => format!("{at} panics: {}", panic_message(&*panic)),
             Ok(Ok(Step::Broken(broken))) => format!("{at} breaks {broken}"),
-            Ok(Ok(Step::Differs(parts))) => format!("{at} differs in its {}", parts.join(", and in its ")),
+            Ok(Ok(Step::Differs(parts))) => {
+                format!("{at} differs in its {}", parts.join(", and in its "))
+            }
             Ok(Ok(over)) => {
                 let end = if over == (Step::Over { is_complete: true }) {
                     ""

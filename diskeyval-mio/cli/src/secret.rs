@@ -35,8 +35,9 @@ pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
         make_stdout_private()?;
         let written = line_for("/dev/stdout".as_ref(), "FILE", &secret)
             .and_then(|line| io::stdout().write_all(line.as_bytes()));
-        return written
-            .map_err(|error| Failure::failed(format!("cannot print the secret: {}", io_error_text(&error))));
+        return written.map_err(|error| {
+            Failure::failed(format!("cannot print the secret: {}", io_error_text(&error)))
+        });
     };
     let (mut options, name) = (File::options(), path.display().to_string());
     #[cfg(unix)]
@@ -47,7 +48,8 @@ pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
     });
     written.map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => Failure::failed(format!(
-            "{name} exists, and a cluster may need it: choose another name, or add a secret with --append"
+            "{name} exists, and a cluster may need it: choose another name, or add a secret with \
+             --append"
         )),
         _ => Failure::failed(format!("cannot write {name}: {}", io_error_text(&error))),
     })
@@ -55,27 +57,30 @@ pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
 
 /// Lets only its owner read a file that is stdout, before the secret is in it.
 ///
-/// A file with secrets to which `>>` adds one keeps its mode, as with `--append`: a running node may read it through its group.
+/// A file with secrets to which `>>` adds one keeps its mode, as with `--append`: a running node
+/// may read it through its group.
 #[cfg(unix)]
 fn make_stdout_private() -> Result<(), Failure> {
     use rustix::fs::{FileType, Mode, OFlags, fchmod, fcntl_getfl, fstat};
 
     let Ok(file) = fstat(io::stdout()) else { return Ok(()) };
-    let is_rotation =
-        file.st_size > 0 && fcntl_getfl(io::stdout()).is_ok_and(|flags| flags.contains(OFlags::APPEND));
+    let is_rotation = file.st_size > 0
+        && fcntl_getfl(io::stdout()).is_ok_and(|flags| flags.contains(OFlags::APPEND));
     let is_shared = Mode::from_raw_mode(file.st_mode).intersects(Mode::RWXG | Mode::RWXO);
     if FileType::from_raw_mode(file.st_mode) != FileType::RegularFile || is_rotation || !is_shared {
         return Ok(());
     }
     fchmod(io::stdout(), Mode::RUSR | Mode::WUSR).map_err(|error| {
         Failure::failed(format!(
-            "stdout is a file that other users can open, and its mode cannot be changed: {}; run `diskeyval secret FILE`",
+            "stdout is a file that other users can open, and its mode cannot be changed: {}; run \
+             `diskeyval secret FILE`",
             io_error_text(&error.into())
         ))
     })
 }
 
-/// Returns what to append to a file so that the secret has a line of its own. Warns if all can read the file.
+/// Returns what to append to a file so that the secret has a line of its own. Warns if all can read
+/// the file.
 fn line_for(path: &Path, name: &str, secret: &str) -> io::Result<String> {
     let file = fs::metadata(path).ok().filter(fs::Metadata::is_file);
     file.iter()

@@ -80,7 +80,8 @@ impl Drop for Busy<'_> {
     }
 }
 
-/// From now on, SIGINT and SIGTERM request an orderly end. A second SIGINT ends the process at once.
+/// From now on, SIGINT and SIGTERM request an orderly end. A second SIGINT ends the process at
+/// once.
 #[cfg(unix)]
 pub(crate) fn heed_signals(session: &Arc<Session>) -> std::io::Result<()> {
     end_on(&[signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM], session)
@@ -103,7 +104,9 @@ fn end_on(signals: &[i32], session: &Arc<Session>) -> std::io::Result<()> {
         let mut was_interrupted = false;
         for signal in signals.forever() {
             session.end(Ending::Signal);
-            if signal == signal_hook::consts::SIGINT && std::mem::replace(&mut was_interrupted, true) {
+            if signal == signal_hook::consts::SIGINT
+                && std::mem::replace(&mut was_interrupted, true)
+            {
                 terminal::restore();
                 process::exit(128 + signal);
             }
@@ -112,8 +115,8 @@ fn end_on(signals: &[i32], session: &Arc<Session>) -> std::io::Result<()> {
     Ok(())
 }
 
-/// The SIGHUP handler. While it exists, the signal does not end the process, so it can be sent during a
-/// long start.
+/// The SIGHUP handler. While it exists, the signal does not end the process, so it can be sent
+/// during a long start.
 #[cfg(unix)]
 pub(crate) struct Hangups(signal_hook::iterator::Signals);
 
@@ -151,7 +154,8 @@ impl Hangups {
     }
 }
 
-/// From now on, Ctrl-C requests an orderly end. The second one ends the process at once. This system only sets a flag.
+/// From now on, Ctrl-C requests an orderly end. The second one ends the process at once. This
+/// system only sets a flag.
 #[cfg(not(unix))]
 pub(crate) fn heed_signals(session: &Arc<Session>) -> std::io::Result<()> {
     use signal_hook::consts::SIGINT;

@@ -3,16 +3,22 @@
 use diskeyval_host::command::text;
 
 /// Returns rows with their columns aligned. A column that is empty in all rows is left out.
-pub(crate) fn table<const N: usize>(head: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
+pub(crate) fn table<const N: usize>(
+    head: [&str; N],
+    rows: impl IntoIterator<Item = [String; N]>,
+) -> String {
     // Cells have keys, and texts of other machines.
-    let rows: Vec<[String; N]> = rows.into_iter().map(|row| row.map(|cell| text::one_line(&cell))).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let rows: Vec<[String; N]> =
+        rows.into_iter().map(|row| row.map(|cell| text::one_line(&cell))).collect();
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let shown = (0..N).map(|column| (column, width(column))).filter(|(_, width)| *width > 0);
     let shown: Vec<(usize, usize)> =
         shown.map(|(column, width)| (column, width.max(head[column].len()))).collect();
     let line = |row: &[String; N]| {
-        let cells =
-            shown.iter().map(|(column, width)| format!("{:1$}  ", row[*column], (*width).min(WIDEST)));
+        let cells = shown
+            .iter()
+            .map(|(column, width)| format!("{:1$}  ", row[*column], (*width).min(WIDEST)));
         format!("{}\n", cells.collect::<String>().trim_end())
     };
     std::iter::once(&head.map(String::from)).chain(&rows).map(line).collect()
@@ -47,7 +53,8 @@ mod tests {
 
     #[test]
     fn columns_are_aligned_and_control_characters_are_escaped() {
-        let rows = [["n1", "", "a\u{1b}[2J"], ["\u{fc}ber-long", "", ""]].map(|row| row.map(String::from));
+        let rows =
+            [["n1", "", "a\u{1b}[2J"], ["\u{fc}ber-long", "", ""]].map(|row| row.map(String::from));
         assert_eq!(
             table(["NODE", "TROUBLE", "X"], rows),
             "NODE       X\nn1         a\\x1b[2J\n\u{fc}ber-long\n"

@@ -11,8 +11,10 @@ static IS_PRETTY: AtomicBool = AtomicBool::new(false);
 
 /// Decides whether answers are printed for people.
 pub(crate) fn set_pretty(when: When) {
-    IS_PRETTY
-        .store(when == When::Always || when == When::Auto && io::stdout().is_terminal(), Ordering::Relaxed);
+    IS_PRETTY.store(
+        when == When::Always || when == When::Auto && io::stdout().is_terminal(),
+        Ordering::Relaxed,
+    );
 }
 
 pub(crate) fn is_pretty() -> bool {
@@ -24,20 +26,23 @@ pub(crate) fn is_stdin_a_null_device() -> bool {
     #[cfg(unix)]
     {
         use rustix::fs::{FileType, fstat};
-        let is_device =
-            fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_char_device());
+        let is_device = fstat(io::stdin())
+            .is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_char_device());
         is_device && !io::stdin().is_terminal()
     }
     #[cfg(not(unix))]
     false
 }
 
-/// Returns `true` if stderr leads to the same file or pipe as stdout, as after `2>&1` or under `nohup`. A terminal does not count.
+/// Returns `true` if stderr leads to the same file or pipe as stdout, as after `2>&1` or under
+/// `nohup`. A terminal does not count.
 pub(crate) fn is_stderr_in_stdout() -> bool {
     #[cfg(unix)]
     {
         use rustix::fs::fstat;
-        let (Ok(out), Ok(errors)) = (fstat(io::stdout()), fstat(io::stderr())) else { return false };
+        let (Ok(out), Ok(errors)) = (fstat(io::stdout()), fstat(io::stderr())) else {
+            return false;
+        };
         (out.st_dev, out.st_ino) == (errors.st_dev, errors.st_ino) && !io::stdout().is_terminal()
     }
     #[cfg(not(unix))]
@@ -50,7 +55,8 @@ pub(crate) fn has_caller_left() -> bool {
     {
         use rustix::event::{PollFd, PollFlags, Timespec, poll};
         use rustix::fs::{FileType, fstat};
-        let is_file = fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_file());
+        let is_file =
+            fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_file());
         let stdout = io::stdout();
         let mut polled = [PollFd::new(&stdout, PollFlags::OUT)];
         !is_file
@@ -64,12 +70,13 @@ pub(crate) fn has_caller_left() -> bool {
 #[cfg(unix)]
 static FOUND: Mutex<Option<rustix::termios::Termios>> = Mutex::new(None);
 
-/// Returns `true` if a shell runs this process in the background (`&`). Reading from the terminal would
-/// stop the process then.
+/// Returns `true` if a shell runs this process in the background (`&`). Reading from the terminal
+/// would stop the process then.
 pub(crate) fn is_in_background() -> bool {
     #[cfg(unix)]
     {
-        rustix::termios::tcgetpgrp(io::stdin()).is_ok_and(|front| front != rustix::process::getpgrp())
+        rustix::termios::tcgetpgrp(io::stdin())
+            .is_ok_and(|front| front != rustix::process::getpgrp())
     }
     #[cfg(not(unix))]
     false
@@ -84,8 +91,8 @@ pub(crate) fn remember() {
     }
 }
 
-/// Leaves the prompt: notices go to stderr, and the terminal gets its original settings. You can call this
-/// more than once, and without a prompt.
+/// Leaves the prompt: notices go to stderr, and the terminal gets its original settings. You can
+/// call this more than once, and without a prompt.
 pub(crate) fn restore() {
     #[cfg(unix)]
     if let Some(found) = &*FOUND.lock().unwrap_or_else(PoisonError::into_inner) {
@@ -99,7 +106,8 @@ pub(crate) fn restore() {
 /// Returns a word that a shell takes as it is.
 pub(crate) fn for_shell(word: &str) -> String {
     if cfg!(windows) {
-        let is_plain = word.chars().all(|char| char.is_ascii_alphanumeric() || r"/._-\:".contains(char));
+        let is_plain =
+            word.chars().all(|char| char.is_ascii_alphanumeric() || r"/._-\:".contains(char));
         return if is_plain { word.into() } else { format!("\"{}\"", word.replace('"', "\"\"")) };
     }
     shlex::Quoter::new().allow_nul(true).quote(word).expect("only NUL can be refused").into()

@@ -20,24 +20,26 @@ const CHUNK_BYTES: u64 = 1 << 20;
 
 /// Show what happened, from the flight recordings of one or more nodes
 ///
-/// Prints the faults, the elections and the slowest requests, and draws the messages in an HTML page. The recordings are
-/// joined by what the nodes sent each other, so their clocks may differ. `diskeyval ctl record FILE` takes a recording, and
-/// a node writes one to its directory when it stops, halts, loses its leader, or takes over a second for a write.
+/// Prints the faults, the elections and the slowest requests, and draws the messages in an HTML
+/// page. The recordings are joined by what the nodes sent each other, so their clocks may differ.
+/// `diskeyval ctl record FILE` takes a recording, and a node writes one to its directory when it
+/// stops, halts, loses its leader, or takes over a second for a write.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
     after_help = "\
 Examples:
   diskeyval timeline n1.flight n2.flight n3.flight
-  diskeyval timeline /var/lib/n1 --at 14:03:27     the recordings in a directory, and that moment explained"
+  diskeyval timeline /var/lib/n1 --at 14:03:27     the recordings in a directory, and that moment \
+                  explained"
 )]
 pub struct TimelineArgs {
     /// Flight recordings, or directories with files that end in .flight
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS in UTC
-    /// [default: the longest time without a leader, or else the longest fault]
+    /// Explain this moment, and draw the messages around it: a second as in the tables, or HH:MM:SS
+    /// in UTC [default: the longest time without a leader, or else the longest fault]
     #[arg(long, value_name = "TIME")]
     at: Option<Moment>,
 
@@ -59,7 +61,8 @@ impl FromStr for Moment {
 
     fn from_str(text: &str) -> Result<Moment, &'static str> {
         let seconds = |text: &str| Duration::try_from_secs_f64(text.parse().ok()?).ok();
-        let below = |text: &str, limit: u64| text.parse::<u64>().ok().filter(|number| *number < limit);
+        let below =
+            |text: &str, limit: u64| text.parse::<u64>().ok().filter(|number| *number < limit);
         let moment = || match text.trim_end_matches('Z').split(':').collect::<Vec<_>>()[..] {
             [second] => seconds(second.trim_end_matches('s')).map(Moment::FromStart),
             [hour, minute, second] => {
@@ -70,7 +73,9 @@ impl FromStr for Moment {
             }
             _ => None,
         };
-        moment().ok_or("give a second of the timeline, such as 12.5, or a time in UTC, such as 14:03:27")
+        moment().ok_or(
+            "give a second of the timeline, such as 12.5, or a time in UTC, such as 14:03:27",
+        )
     }
 }
 
@@ -99,11 +104,16 @@ pub(crate) fn run(args: &TimelineArgs) -> Result<(), Failure> {
     let outside = || {
         let (start, length) =
             (diskeyval_core::record::utc(timeline.start()), timeline.length().as_secs_f64());
-        Failure::input(format!("--at is outside the recordings, which cover {length:.1} s from {start}"))
+        Failure::input(format!(
+            "--at is outside the recordings, which cover {length:.1} s from {start}"
+        ))
     };
-    let at =
-        args.at.map(|at| at.within(timeline.start(), timeline.length()).ok_or_else(outside)).transpose()?;
-    let mut text = if terminal::is_pretty() { format!("{timeline:#}") } else { timeline.to_string() };
+    let at = args
+        .at
+        .map(|at| at.within(timeline.start(), timeline.length()).ok_or_else(outside))
+        .transpose()?;
+    let mut text =
+        if terminal::is_pretty() { format!("{timeline:#}") } else { timeline.to_string() };
     if let Some(at) = at {
         text += &format!("\nAt second {:.3}\n{}\n", at.as_secs_f64(), timeline.describe(at));
     }
@@ -125,7 +135,11 @@ pub(crate) fn with_chunks<T>(
     let (file, mut failure) = (File::open(path).map_err(|error| unreadable(path, &error))?, None);
     let done = with(&mut std::iter::from_fn(|| {
         let mut chunk = Vec::new();
-        (&file).take(CHUNK_BYTES).read_to_end(&mut chunk).map_err(|error| failure = Some(error)).ok()?;
+        (&file)
+            .take(CHUNK_BYTES)
+            .read_to_end(&mut chunk)
+            .map_err(|error| failure = Some(error))
+            .ok()?;
         Some(chunk).filter(|chunk| !chunk.is_empty())
     }));
     match failure {
@@ -134,7 +148,11 @@ pub(crate) fn with_chunks<T>(
     }
 }
 
-pub(crate) fn write_page(timeline: &Timeline, at: Option<Duration>, path: &Path) -> Result<(), Failure> {
+pub(crate) fn write_page(
+    timeline: &Timeline,
+    at: Option<Duration>,
+    path: &Path,
+) -> Result<(), Failure> {
     let shown = path.display();
     let cannot = |error| {
         Failure::failed(format!(
@@ -160,7 +178,8 @@ pub(crate) fn files(paths: &[PathBuf], ending: &str) -> Result<Vec<PathBuf>, Fai
             files.push(path.clone());
             continue;
         }
-        let entries = fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let entries =
+            fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
         let mut found: Vec<PathBuf> = entries.map_err(|error| unreadable(path, &error))?;
         found.retain(|file| file.extension().is_some_and(|other| other == ending));
         if found.is_empty() {
@@ -191,9 +210,11 @@ mod tests {
     fn a_moment_is_a_second_of_the_timeline_or_a_time_of_its_last_day() {
         // From ten seconds before midnight on.
         let (start, length) = (Duration::from_secs(5 * DAY - 10), Duration::from_secs(30));
-        let at =
-            |text: &str| text.parse::<Moment>().map(|at| at.within(start, length).map(|at| at.as_millis()));
-        for (text, millis) in [("12.5", 12_500), ("3s", 3_000), ("23:59:52", 2_000), ("00:00:05.25Z", 15_250)]
+        let at = |text: &str| {
+            text.parse::<Moment>().map(|at| at.within(start, length).map(|at| at.as_millis()))
+        };
+        for (text, millis) in
+            [("12.5", 12_500), ("3s", 3_000), ("23:59:52", 2_000), ("00:00:05.25Z", 15_250)]
         {
             assert_eq!(at(text), Ok(Some(millis)), "{text}");
         }

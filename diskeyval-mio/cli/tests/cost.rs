@@ -1,4 +1,5 @@
-//! How often the threads of three nodes sleep, and call the system, for one write. `.ci/release system-calls` runs this by itself.
+//! How often the threads of three nodes sleep, and call the system, for one write.
+//! `.ci/release system-calls` runs this by itself.
 #![cfg(target_os = "linux")]
 
 mod common;
@@ -27,9 +28,9 @@ fn switches(node: &Node) -> u64 {
     let threads = fs::read_dir(format!("/proc/{}/task", node.child.id())).expect("it runs");
     let of = |thread: fs::DirEntry| {
         let status = fs::read_to_string(thread.path().join("status")).ok()?;
-        status
-            .lines()
-            .find_map(|line| line.strip_prefix("voluntary_ctxt_switches:")?.trim().parse::<u64>().ok())
+        status.lines().find_map(|line| {
+            line.strip_prefix("voluntary_ctxt_switches:")?.trim().parse::<u64>().ok()
+        })
     };
     threads.flatten().filter_map(of).sum()
 }
@@ -40,8 +41,8 @@ fn a_write_takes_no_more_context_switches_than_its_limit() {
     let (dir, ports) = (Scratch::with_certs(&["n1", "n2", "n3"]), ports());
     let (leader, others) =
         split_leader([0, 1, 2].map(|which| start(&dir, ports, which, &["--redis", "127.0.0.1:0"])));
-    let mut client =
-        TcpStream::connect(leader.error("redis ").trim_start_matches("redis ").trim()).expect("it listens");
+    let mut client = TcpStream::connect(leader.error("redis ").trim_start_matches("redis ").trim())
+        .expect("it listens");
     common::until("the cluster takes writes", || set(&mut client));
     let all = || others.iter().map(switches).sum::<u64>() + switches(&leader);
     let before = all();
@@ -67,7 +68,8 @@ fn a_write_takes_no_more_system_calls_than_its_limit() {
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     let number = |part: &str| {
         let line = printed.lines().find(|line| line.contains(part));
-        let number = line.and_then(|line| line.split_whitespace().find_map(|word| word.parse::<u64>().ok()));
+        let number =
+            line.and_then(|line| line.split_whitespace().find_map(|word| word.parse::<u64>().ok()));
         number.unwrap_or_else(|| panic!("no {part} in {printed}"))
     };
     // The writes of a second, and the calls of ten.

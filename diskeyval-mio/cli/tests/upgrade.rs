@@ -1,5 +1,5 @@
-//! A cluster of the last release, upgraded node by node under load, and rolled back. `DISKEYVAL_RELEASED` names the program of
-//! that release, as `.ci/release upgrade` does.
+//! A cluster of the last release, upgraded node by node under load, and rolled back.
+//! `DISKEYVAL_RELEASED` names the program of that release, as `.ci/release upgrade` does.
 
 #![cfg(unix)]
 
@@ -39,13 +39,16 @@ struct Cluster {
 
 impl Cluster {
     fn new() -> Cluster {
-        let dir = Scratch::with_certs(&[&NAMES[..], &["--client", "web", "--client", "app"]].concat());
-        let old = std::env::var("DISKEYVAL_RELEASED").expect("DISKEYVAL_RELEASED names the released program");
+        let dir =
+            Scratch::with_certs(&[&NAMES[..], &["--client", "web", "--client", "app"]].concat());
+        let old = std::env::var("DISKEYVAL_RELEASED")
+            .expect("DISKEYVAL_RELEASED names the released program");
         let (ports, began) = (ports(), Instant::now());
         Cluster { dir, ports, old, more: &[], began, upgraded: Mutex::default() }
     }
 
-    /// Runs clients at all nodes and upgrades these meanwhile. The answers must be those of one store.
+    /// Runs clients at all nodes and upgrades these meanwhile. The answers must be those of one
+    /// store.
     fn upgrade_under_load(&self) -> Vec<Node> {
         let (nodes, seen): (Vec<Node>, Vec<Vec<Record>>) = thread::scope(|scope| {
             let clients = [0, 1, 2].map(|which| scope.spawn(move || self.client(which)));
@@ -64,7 +67,9 @@ impl Cluster {
         let nodes = self.ports.map(|port| format!("127.0.0.1:{port}")).join(",");
         let mut command = Command::new(program);
         command.args(["client", "--connect", &nodes, "--ca", &file("ca.pem")]);
-        command.args(["--cert", &file("client-web.pem"), "--key", &file("client-web-key.pem")]).args(words);
+        command
+            .args(["--cert", &file("client-web.pem"), "--key", &file("client-web-key.pem")])
+            .args(words);
         let mut answer = String::new();
         until("a client is answered", || {
             let done = command.output().expect("it runs");
@@ -142,7 +147,8 @@ impl Cluster {
         let (action, revision) = if count.is_multiple_of(2) {
             let value = format!("{}-{count}", NAMES[which]);
             let answer = node.ask(format!("set {key} {value}"));
-            let revision = answer.strip_prefix("ok ").map(|number| number.parse().expect("a revision"));
+            let revision =
+                answer.strip_prefix("ok ").map(|number| number.parse().expect("a revision"));
             let outcome = match revision {
                 Some(_) => Outcome::Ok(()),
                 None if answer.starts_with("refused: ") => Outcome::Refused,
@@ -161,7 +167,14 @@ impl Cluster {
             (Action::Get { outcome }, None)
         };
         let client = u64::try_from(which).expect("small");
-        Record::Operation(Operation { client, key, action, call, returned: Some(self.now()), revision })
+        Record::Operation(Operation {
+            client,
+            key,
+            action,
+            call,
+            returned: Some(self.now()),
+            revision,
+        })
     }
 }
 
@@ -184,7 +197,8 @@ fn thirteen_replicas_are_upgraded_under_load_and_go_back() {
     let dir = replicas::scratch();
     let old = Cluster::new().old;
     let names = ports::<13>().map(|port| format!("127.0.0.1:{port}"));
-    let start = |program: &str, which| start_replica(Command::new(program), &dir, &names, which, &[]);
+    let start =
+        |program: &str, which| start_replica(Command::new(program), &dir, &names, which, &[]);
     let serves = |node: &mut Node| until("it serves", || node.ask("get k") == "value v");
     let nodes: Vec<Mutex<Node>> = (0..13).map(|which| Mutex::new(start(&old, which))).collect();
     let node = |which: usize| nodes[which].lock().expect("no panic");
@@ -194,8 +208,9 @@ fn thirteen_replicas_are_upgraded_under_load_and_go_back() {
     let (mut applied, mut unknown) = (0_u64, 0);
     thread::scope(|scope| {
         let rollouts = scope.spawn(|| {
-            for (program, which) in
-                [NEW, &old].into_iter().flat_map(|program| (0..13).map(move |which| (program, which)))
+            for (program, which) in [NEW, &old]
+                .into_iter()
+                .flat_map(|program| (0..13).map(move |which| (program, which)))
             {
                 let mut node = node(which);
                 node.quits();
@@ -209,10 +224,14 @@ fn thirteen_replicas_are_upgraded_under_load_and_go_back() {
             unknown += u64::from(answer.starts_with("unknown: "));
         }
     });
-    assert!(applied > 100 + 20 * unknown, "{applied} writes were applied, and {unknown} are unknown");
+    assert!(
+        applied > 100 + 20 * unknown,
+        "{applied} writes were applied, and {unknown} are unknown"
+    );
     for which in 0..13 {
         let answer = node(which).ask("get batches");
-        let count = answer.strip_prefix("value ").and_then(|count| count.parse().ok()).expect(&answer);
+        let count =
+            answer.strip_prefix("value ").and_then(|count| count.parse().ok()).expect(&answer);
         assert!((applied..=applied + unknown).contains(&count), "{count} after {applied} writes");
     }
 }
@@ -234,7 +253,9 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
         until("all are members", || {
             members[0].json("status")["members"].as_array().is_some_and(|all| all.len() == 8)
         });
-        members.iter_mut().for_each(|member| until("it serves", || member.ask("get k") == "value v"));
+        members
+            .iter_mut()
+            .for_each(|member| until("it serves", || member.ask("get k") == "value v"));
 
         let mut observer = start(of_observer, 8);
         until("it has the data", || observer.ask("getlocal k") == "value v");
@@ -252,8 +273,11 @@ fn a_new_ctl_compares_binary_values_at_an_old_node() {
     let file = cluster.dir.file("export");
     std::fs::write(&file, "{\"key\":\"k1\",\"valueHex\":\"ff00\"}\n").expect("a file");
     for written in [" 1\n", " 0\n"] {
-        let done =
-            cluster.ctl(NEW, 0).args(["import", "--between", "0", "1000", &file]).output().expect("it runs");
+        let done = cluster
+            .ctl(NEW, 0)
+            .args(["import", "--between", "0", "1000", &file])
+            .output()
+            .expect("it runs");
         assert!(text(&done.stdout).ends_with(written) && done.stderr.is_empty(), "{done:?}");
     }
     assert_eq!(old[0].ask("get k1"), r"value \xff\x00");
@@ -270,10 +294,13 @@ fn old_nodes_serve_a_new_client_with_a_prefix() {
     let config = ClientConfig::new("app")
         .and_then(|config| config.node("127.0.0.1", cluster.ports[0]))
         .expect("a name");
-    let client = Client::connect(config.tls_files(&cert, &key, &ca).timeout(PATIENCE)).expect("it starts");
+    let client =
+        Client::connect(config.tls_files(&cert, &key, &ca).timeout(PATIENCE)).expect("it starts");
     assert_eq!((client.wait_serving(PATIENCE), client.readiness()), (Ok(()), Ok(())));
     let keys = || (0..300).map(|number| format!("app/{number:03}"));
-    until("the keys are set", || client.batch(Vec::from_iter(keys().map(|key| Op::set(key, "1")))).is_ok());
+    until("the keys are set", || {
+        client.batch(Vec::from_iter(keys().map(|key| Op::set(key, "1")))).is_ok()
+    });
 
     let page = |scan| client.scan(scan, Read::Linearizable).expect("a page");
     let list = || {
@@ -293,7 +320,8 @@ fn old_nodes_serve_a_new_client_with_a_prefix() {
 
 #[test]
 fn counts_and_appends_wait_for_the_last_old_member_and_then_close_the_way_back() {
-    const COUNT: &str = r#"batch [{"check_count":"seats/","max":9},{"set":"seats/ann","value":""}]"#;
+    const COUNT: &str =
+        r#"batch [{"check_count":"seats/","max":9},{"set":"seats/ann","value":""}]"#;
     const APPEND: &str = r#"batch [{"append":"feed/","value":"v"}]"#;
     let cluster = Cluster::new();
     let programs = [NEW, NEW, &cluster.old].map(Path::new);
@@ -354,10 +382,13 @@ fn a_full_store_has_the_same_state_before_and_after_a_rollback() {
     until("a batch is applied", || nodes[0].ask(ADD).contains(r#""applied":true"#));
     // Values on both sides of the limit of packing; each fifth key expires meanwhile.
     let write = |node: &mut Node, number: usize| {
-        let (seconds, value) = ([1, 3600, 3600, 3600, 3600][number % 5], "v".repeat(200 + number % 100));
+        let (seconds, value) =
+            ([1, 3600, 3600, 3600, 3600][number % 5], "v".repeat(200 + number % 100));
         node.ask(format!("setex {seconds} key/{number} {value}"))
     };
-    let count = (0..).take_while(|number| !write(&mut nodes[number % 3], *number).contains("quota")).count();
+    let count = (0..)
+        .take_while(|number| !write(&mut nodes[number % 3], *number).contains("quota"))
+        .count();
     assert!(count > 2000, "{count} keys");
     for (which, program) in [(1, NEW), (0, &cluster.old), (1, &cluster.old), (2, &cluster.old)] {
         assert!(nodes[which].ask("snapshot").starts_with("ok "));
@@ -367,7 +398,9 @@ fn a_full_store_has_the_same_state_before_and_after_a_rollback() {
         until("all have one state", || {
             let states = nodes.each_mut().map(|node| node.json("status"));
             let same = |field| {
-                states.iter().all(|state| !state[field].is_null() && state[field] == states[0][field])
+                states
+                    .iter()
+                    .all(|state| !state[field].is_null() && state[field] == states[0][field])
             };
             ["lastApplied", "stateHash", "stateBytes"].into_iter().all(same)
         });
@@ -377,7 +410,8 @@ fn a_full_store_has_the_same_state_before_and_after_a_rollback() {
 #[test]
 fn fixed_members_are_upgraded_under_load_and_go_back() {
     let cluster = Cluster::new();
-    // What the old nodes store is there afterwards, and clients of both versions are served by nodes of both.
+    // What the old nodes store is there afterwards, and clients of both versions are served by
+    // nodes of both.
     let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
     assert!(cluster.ask_from_outside(NEW, &["set", "by-new-client", "1"]).starts_with("ok "));
     until("an expiring key is set", || old[0].ask("setex 3600 session alice").starts_with("ok "));
@@ -390,9 +424,12 @@ fn fixed_members_are_upgraded_under_load_and_go_back() {
     assert_eq!(nodes[1].ask("get batches"), "value 3");
     assert_eq!(nodes[2].ask("get session"), "value alice");
     // The `ctl` of each version holds a lock at a new node.
-    let jobs = [NEW, &cluster.old].map(|program| Job::of(&mut cluster.ctl(program, 2), program).running());
+    let jobs =
+        [NEW, &cluster.old].map(|program| Job::of(&mut cluster.ctl(program, 2), program).running());
     assert_eq!(cluster.ask_from_outside(&cluster.old, &["get", "by-new-client"]), "value 1");
-    assert!(cluster.ask_from_outside(&cluster.old, &["set", "by-old-client", "1"]).starts_with("ok "));
+    assert!(
+        cluster.ask_from_outside(&cluster.old, &["set", "by-old-client", "1"]).starts_with("ok ")
+    );
 
     // The formats are the same, so the old program can take over each directory again.
     assert_eq!(jobs.map(Job::finish), [Some(0); 2]);

@@ -1,5 +1,5 @@
-//! All sockets of a node. Events of the operating system become reports for the driver, and its calls become bytes. This module decides
-//! nothing, and has no timeouts.
+//! All sockets of a node. Events of the operating system become reports for the driver, and its
+//! calls become bytes. This module decides nothing, and has no timeouts.
 
 #[cfg(target_os = "linux")]
 mod other_poll;
@@ -57,7 +57,8 @@ pub(crate) struct Net {
     listener: Option<TcpListener>,
     /// Connections may be waiting. A readiness event sets this, and `WouldBlock` clears it.
     may_accept: bool,
-    /// Outbound sockets that are not connected yet. A session costs a key pair, so only a connected socket gets one.
+    /// Outbound sockets that are not connected yet. A session costs a key pair, so only a connected
+    /// socket gets one.
     connecting: HashMap<ConnId, (TcpStream, Arc<ClientConfig>), BuildIdHasher>,
     sockets: HashMap<ConnId, Socket, BuildIdHasher>,
     /// Sockets with an event, or with more to read than the budget of one turn.
@@ -160,7 +161,11 @@ impl Net {
 
     fn watch(&self, conn: ConnId, mut stream: TcpStream) -> io::Result<TcpStream> {
         let token = Token(usize::try_from(conn.0).map_err(io::Error::other)?);
-        self.poll.registry().register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;
+        self.poll.registry().register(
+            &mut stream,
+            token,
+            Interest::READABLE | Interest::WRITABLE,
+        )?;
         Ok(stream)
     }
 
@@ -174,7 +179,8 @@ impl Net {
             (Ok(None), Ok(_)) => {
                 let Some((stream, config)) = self.connecting.remove(&conn) else { return };
                 self.reports.push(Report::handshaking(conn));
-                let session = ClientConnection::new(config, tls::server_name()).map(Connection::from);
+                let session =
+                    ClientConnection::new(config, tls::server_name()).map(Connection::from);
                 self.begin(conn, stream, session, Stage::Handshake);
             }
         }
@@ -232,7 +238,8 @@ impl Net {
         for bytes in self.incoming.received.drain(..) {
             self.reports.push(Report::received(conn, bytes));
         }
-        let Some((lost, socket)) = lost.and_then(|lost| Some((lost, self.sockets.get_mut(&conn)?))) else {
+        let Some((lost, socket)) = lost.and_then(|lost| Some((lost, self.sockets.get_mut(&conn)?)))
+        else {
             return;
         };
         match (socket.stage, &lost) {
@@ -271,7 +278,8 @@ impl Io for Net {
 
     fn accept(&mut self) -> Option<io::Result<(std::net::TcpStream, SocketAddr)>> {
         let accepted = self.listener.as_ref().filter(|_| self.may_accept)?.accept();
-        self.may_accept = !accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+        self.may_accept =
+            !accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
         self.may_accept.then(|| accepted.map(|(stream, remote)| (stream.into(), remote)))
     }
 
@@ -282,7 +290,9 @@ impl Io for Net {
                 self.begin(conn, stream, session, Stage::Accepted);
             }
             Err(error) => {
-                log_guarded(|| tracing::warn!(%error, "a connection was dropped: it cannot be watched"));
+                log_guarded(
+                    || tracing::warn!(%error, "a connection was dropped: it cannot be watched"),
+                );
                 self.fail(conn, error);
             }
         }
@@ -329,7 +339,8 @@ impl Io for Net {
     fn flush(&mut self) {
         // A connection that is lost meanwhile is added again, and writes its last bytes.
         while let Some(conn) = self.dirty.pop_front() {
-            let Some(socket) = self.sockets.get_mut(&conn).filter(|socket| socket.wants_flush()) else {
+            let Some(socket) = self.sockets.get_mut(&conn).filter(|socket| socket.wants_flush())
+            else {
                 continue;
             };
             let before = socket.drained;

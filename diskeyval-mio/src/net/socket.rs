@@ -1,6 +1,7 @@
 //! One connection: a socket, its TLS session, and its send queue.
 //!
-//! Readiness is edge-triggered, so both flags stay set until the socket returns that it would block.
+//! Readiness is edge-triggered, so both flags stay set until the socket returns that it would
+//! block.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, ErrorKind, IoSlice, Read, Write};
@@ -12,14 +13,15 @@ use mio::event::Event;
 use mio::net::TcpStream;
 use rustls::Connection;
 
-/// The largest number of bytes that one turn reads from a connection, so that a busy one does not delay the
-/// others.
+/// The largest number of bytes that one turn reads from a connection, so that a busy one does not
+/// delay the others.
 const READ_BUDGET: usize = 256 << 10;
 
 /// The size of one read, and of the buffers for received bytes.
 const BUFFER: usize = 64 << 10;
 
-/// The largest number of queued pieces that are encrypted together. Small frames share a TLS record.
+/// The largest number of queued pieces that are encrypted together. Small frames share a TLS
+/// record.
 const MAX_PIECES: usize = 64;
 
 pub(crate) struct Socket {
@@ -34,8 +36,8 @@ pub(crate) struct Socket {
     ended: bool,
     /// The socket is in the list of those to read.
     pub(super) queued: bool,
-    /// Plaintext to send. It is encrypted only as fast as the socket accepts it, so that rustls buffers
-    /// little.
+    /// Plaintext to send. It is encrypted only as fast as the socket accepts it, so that rustls
+    /// buffers little.
     outgoing: VecDeque<Bytes>,
     /// Bytes that are encrypted and not completely written yet.
     sealed: usize,
@@ -50,10 +52,11 @@ pub(super) enum Stage {
     Accepted,
     Handshake,
     Open,
-    /// The last bytes are being sent. Received bytes are read and dropped: closing a socket with unread
-    /// bytes would reset the connection, and the peer could lose the last bytes.
+    /// The last bytes are being sent. Received bytes are read and dropped: closing a socket with
+    /// unread bytes would reset the connection, and the peer could lose the last bytes.
     Closing {
-        /// Whether to close the TLS session properly. After an error of the session that is not possible.
+        /// Whether to close the TLS session properly. After an error of the session that is not
+        /// possible.
         notify: bool,
         /// Everything was sent. Only the close of the peer is missing.
         shut: bool,
@@ -110,8 +113,8 @@ impl Socket {
             stream,
             session,
             stage,
-            // An unnecessary read costs one system call. Without it, the socket could wait for an event
-            // that has passed.
+            // An unnecessary read costs one system call. Without it, the socket could wait for an
+            // event that has passed.
             readable: true,
             writable: true,
             hung_up: false,
@@ -195,8 +198,8 @@ impl Socket {
                 }
                 Ok(n) => {
                     budget = budget.saturating_sub(n);
-                    // A short read has emptied the socket (epoll(7), question 9), unless the end of the
-                    // stream follows. On other systems, only an error shows that.
+                    // A short read has emptied the socket (epoll(7), question 9), unless the end of
+                    // the stream follows. On other systems, only an error shows that.
                     if n < incoming.scratch.len() && !self.hung_up && cfg!(target_os = "linux") {
                         self.readable = false;
                     }
@@ -234,8 +237,9 @@ impl Socket {
                 Err(error) => return Some(Lost::Io(error)),
             }
             let state = self.session.process_new_packets();
-            // The plaintext is taken after every step, or rustls would refuse the next one ("received
-            // plaintext buffer full"). Plaintext from before a failed step is valid, too.
+            // The plaintext is taken after every step, or rustls would refuse the next one
+            // ("received plaintext buffer full"). Plaintext from before a failed step is valid,
+            // too.
             let mut reader = self.session.reader();
             while let Ok(chunk) = reader.fill_buf() {
                 let len = chunk.len();
@@ -287,8 +291,8 @@ impl Socket {
 
     fn write(&mut self) -> io::Result<()> {
         while self.writable {
-            // The next bytes wait until the current ones are completely written. Otherwise sent bytes could
-            // never be reported on a busy connection.
+            // The next bytes wait until the current ones are completely written. Otherwise sent
+            // bytes could never be reported on a busy connection.
             if !self.session.wants_write() {
                 self.seal()?;
             }
@@ -337,8 +341,8 @@ impl Socket {
     }
 }
 
-/// The target of encrypted bytes. rustls uses `write_vectored`, which would raise SIGPIPE after the peer
-/// has closed.
+/// The target of encrypted bytes. rustls uses `write_vectored`, which would raise SIGPIPE after the
+/// peer has closed.
 struct Outlet<'s>(&'s mut TcpStream);
 
 impl Write for Outlet<'_> {

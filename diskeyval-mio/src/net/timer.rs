@@ -1,7 +1,8 @@
 //! Ends short waits of the driver by a timer that stays set.
 //!
-//! A busy leader always has a deadline within a millisecond or two, and nearly always wakes before it. With a timeout, the kernel would
-//! set and cancel a hardware timer for each wait, which takes a tenth of the time of a write in a virtual machine.
+//! A busy leader always has a deadline within a millisecond or two, and nearly always wakes before
+//! it. With a timeout, the kernel would set and cancel a hardware timer for each wait, which takes
+//! a tenth of the time of a write in a virtual machine.
 
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -10,7 +11,8 @@ use std::time::{Duration, Instant};
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 use rustix::time::{
-    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
+    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+    timerfd_settime,
 };
 
 /// Longer timeouts cost little: the kernel has an earlier timer of its own.
@@ -24,7 +26,10 @@ pub(super) struct Timer {
 
 impl Timer {
     pub(super) fn new(registry: &Registry, token: Token) -> io::Result<Timer> {
-        let fd = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK)?;
+        let fd = timerfd_create(
+            TimerfdClockId::Monotonic,
+            TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK,
+        )?;
         registry.register(&mut SourceFd(&fd.as_raw_fd()), token, Interest::READABLE)?;
         Ok(Timer { fd, fires_at: None })
     }

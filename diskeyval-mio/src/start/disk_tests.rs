@@ -87,7 +87,12 @@ fn scripted() -> (Mio, Receiver<DiskOp>, Sender<Result<DiskDone, DiskError>>) {
 fn a_write_and_its_sync_wake_the_driver_once() {
     let (mut mio, begun, results) = scripted();
     assert!(mio.disk.may_wait());
-    mio.order(vec![(OpId(1), write()), (OpId(2), write()), (OpId(3), sync()), (OpId(4), DiskOp::List)]);
+    mio.order(vec![
+        (OpId(1), write()),
+        (OpId(2), write()),
+        (OpId(3), sync()),
+        (OpId(4), DiskOp::List),
+    ]);
     results.send(DONE).expect("heard");
     results.send(Err(DiskError::Full)).expect("heard");
     for _ in 0..3 {

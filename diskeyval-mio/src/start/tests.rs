@@ -3,7 +3,9 @@
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, RaftRole, Read, Standing, StorageFault};
+use diskeyval_core::{
+    DiskDone, DiskError, DiskOp, FileName, RaftRole, Read, Standing, StorageFault,
+};
 use diskeyval_host::dev_cluster;
 use tempfile::TempDir;
 
@@ -144,7 +146,9 @@ fn a_follower_whose_disk_stalls_holds_up_nobody() {
         }
         three.stalls[follower].set(false);
         if is_undisturbed {
-            until("it has caught up", || local(&three.nodes[follower], "k").as_deref() == Some(b"after"));
+            until("it has caught up", || {
+                local(&three.nodes[follower], "k").as_deref() == Some(b"after")
+            });
         }
         three.end();
         is_undisturbed
@@ -191,7 +195,9 @@ fn a_disk_that_fails_at_the_start_refuses_the_node() {
         "{refused:?}"
     );
     // The directory is free.
-    drop(Directory::open(scratch.path().join("node-1").to_str().expect("text")).expect("it is free"));
+    drop(
+        Directory::open(scratch.path().join("node-1").to_str().expect("text")).expect("it is free"),
+    );
 }
 
 /// Without room, such a start never ends by itself.
@@ -200,8 +206,8 @@ fn a_node_that_waits_for_room_can_be_stopped() {
     let scratch = TempDir::new().expect("a directory");
     for is_dropped in [false, true] {
         let (listener, config) = members(1, &scratch).remove(0);
-        let (node, driving) =
-            make_with(listener, config, |directory| Full(Files::new(directory))).expect("it can be made");
+        let (node, driving) = make_with(listener, config, |directory| Full(Files::new(directory)))
+            .expect("it can be made");
         let driver = thread::spawn(move || crate::threads::run_node(driving));
         until("it says that it waits for room", || {
             let status = node.status().expect("it runs");
@@ -220,6 +226,9 @@ fn a_node_that_waits_for_room_can_be_stopped() {
             node.end();
         }
         driver.join().expect("no panic");
-        drop(Directory::open(scratch.path().join("node-1").to_str().expect("text")).expect("it is free"));
+        drop(
+            Directory::open(scratch.path().join("node-1").to_str().expect("text"))
+                .expect("it is free"),
+        );
     }
 }

@@ -10,8 +10,8 @@ use diskeyval_core::host::{
     Added, Commit, Deleted, Holder, RenewalError, StartError, Swap, Transaction, Watch, wait,
 };
 use diskeyval_core::{
-    Batch, BatchResult, Command, Error, Expect, Expiry, Fault, IntoBytes, KeyRange, Metrics, NodeId, Outcome,
-    Page, Read, Scan, Status, Versioned, View,
+    Batch, BatchResult, Command, Error, Expect, Expiry, Fault, IntoBytes, KeyRange, Metrics,
+    NodeId, Outcome, Page, Read, Scan, Status, Versioned, View,
 };
 
 use super::Store;
@@ -96,7 +96,8 @@ impl<K> Store<K> {
         Campaign(self.store.campaign(name, ttl))
     }
 
-    /// Returns who holds a lock, or has won an election; `None` if nobody does. [Details](Async::holder)
+    /// Returns who holds a lock, or has won an election; `None` if nobody does.
+    /// [Details](Async::holder)
     #[doc(alias = "leader")]
     pub fn holder(&self, name: impl IntoBytes) -> Result<Option<Holder>, Error> {
         wait(self.store.holder(name))
@@ -129,9 +130,15 @@ impl<K> Store<K> {
         self.with(self.store.with_expiry(expiry))
     }
 
-    /// Adds a number to a counter, which expires `ttl` after its creation. [Details](Async::add_expiring)
+    /// Adds a number to a counter, which expires `ttl` after its creation.
+    /// [Details](Async::add_expiring)
     #[doc(alias = "rate_limit")]
-    pub fn add_expiring(&self, key: impl IntoBytes, by: i64, ttl: Duration) -> Result<Added, Error> {
+    pub fn add_expiring(
+        &self,
+        key: impl IntoBytes,
+        by: i64,
+        ttl: Duration,
+    ) -> Result<Added, Error> {
         wait(self.store.add_expiring(key, by, ttl))
     }
 
@@ -141,7 +148,8 @@ impl<K> Store<K> {
         wait(self.store.expire(key, expiry))
     }
 
-    /// Returns the value of a key, and changes when the key expires. [Details](Async::get_and_expire)
+    /// Returns the value of a key, and changes when the key expires.
+    /// [Details](Async::get_and_expire)
     #[doc(alias = "getex")]
     pub fn get_and_expire(
         &self,
@@ -151,7 +159,8 @@ impl<K> Store<K> {
         wait(self.store.get_and_expire(key, expiry))
     }
 
-    /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped. [Details](Async::lease)
+    /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped.
+    /// [Details](Async::lease)
     pub fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
         wait(self.store.lease(ttl)).map(Lease)
     }
@@ -274,7 +283,8 @@ impl<K> Store<K> {
         wait(self.store.watch(watch)).map(Watcher)
     }
 
-    /// Reports the present keys with a prefix, then every update of them. [Details](Async::watch_prefix)
+    /// Reports the present keys with a prefix, then every update of them.
+    /// [Details](Async::watch_prefix)
     pub fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher, Error> {
         wait(self.store.watch_prefix(prefix)).map(Watcher)
     }
@@ -290,7 +300,12 @@ impl<K> Store<K> {
 impl<K> Store<K> {
     /// Keeps a key in the store for as long as this process runs. [Details](Async::register)
     #[doc(alias = "ephemeral")]
-    pub fn register(&self, key: impl IntoBytes, value: impl IntoBytes, ttl: Duration) -> Result<(), Error> {
+    pub fn register(
+        &self,
+        key: impl IntoBytes,
+        value: impl IntoBytes,
+        ttl: Duration,
+    ) -> Result<(), Error> {
         wait(self.store.register(key, value, ttl))
     }
 
@@ -304,7 +319,8 @@ impl<K> Store<K> {
         self.store.time_of_day()
     }
 
-    /// Returns 128 bits from the secure generator of the operating system. [Details](Async::random_id)
+    /// Returns 128 bits from the secure generator of the operating system.
+    /// [Details](Async::random_id)
     pub fn random_id(&self) -> u128 {
         self.store.random_id()
     }
@@ -352,7 +368,8 @@ impl<K> Store<K> {
 
 /// # Graceful shutdown
 impl<K> Store<K> {
-    /// Ends this node or client, and then the process, at SIGTERM or SIGINT. [Details](Async::end_on_signals)
+    /// Ends this node or client, and then the process, at SIGTERM or SIGINT.
+    /// [Details](Async::end_on_signals)
     #[doc(alias = "SIGTERM")]
     #[doc(alias = "graceful_shutdown")]
     pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {

@@ -8,8 +8,8 @@ use diskeyval_core::host::store::Store as Async;
 use diskeyval_core::host::{Notice, TooManyWatchers, wait};
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
-    Address, Backup, BackupStream, Error, Fault, Member, MemberChange, MemberStatus, NodeId, Peer, Read,
-    Recovery, StorageFault,
+    Address, Backup, BackupStream, Error, Fault, Member, MemberChange, MemberStatus, NodeId, Peer,
+    Read, Recovery, StorageFault,
 };
 
 use super::Node;
@@ -29,20 +29,23 @@ impl Node {
         self.store.record()
     }
 
-    /// Returns a backup of all keys at one revision, as an iterator of its bytes. [Details](Async::backup)
+    /// Returns a backup of all keys at one revision, as an iterator of its bytes.
+    /// [Details](Async::backup)
     #[doc(alias = "snapshot")]
     pub fn backup(&self, read: Read) -> Result<BackupStream, Error> {
         wait(self.store.backup(read))
     }
 
-    /// Calls `function` for each event from now on, and returns an id for [`off`](Node::off). The events are
-    /// those of [`events`](Node::events).
+    /// Calls `function` for each event from now on, and returns an id for [`off`](Node::off). The
+    /// events are those of [`events`](Node::events).
     ///
-    /// All callbacks of a node run on its thread `dkv-<id>-events`, one after the other, so a slow one delays
-    /// the others. It delays the node by 2 ms at most ([threads](Node#threads)). Callbacks can call the node,
-    /// including [`off`](Node::off). If one panics, the panic is logged and its subscription ends.
+    /// All callbacks of a node run on its thread `dkv-<id>-events`, one after the other, so a slow
+    /// one delays the others. It delays the node by 2 ms at most ([threads](Node#threads)).
+    /// Callbacks can call the node, including [`off`](Node::off). If one panics, the panic is
+    /// logged and its subscription ends.
     ///
-    /// A callback that holds a handle of its own node keeps the node running until [`end`](Node::end).
+    /// A callback that holds a handle of its own node keeps the node running until
+    /// [`end`](Node::end).
     ///
     /// # Errors
     /// The node has the maximum number of callbacks and event readers already
@@ -55,8 +58,8 @@ impl Node {
         Ok(self.threads.hub.add_function(Box::new(function), Some(self.handle().subscribe(None)?)))
     }
 
-    /// Ends a subscription of [`on`](Node::on). Does not wait for a running call of its function. If the
-    /// subscription has already ended, nothing happens.
+    /// Ends a subscription of [`on`](Node::on). Does not wait for a running call of its function.
+    /// If the subscription has already ended, nothing happens.
     #[doc(alias = "unsubscribe")]
     pub fn off(&self, id: SubscriptionId) {
         self.threads.hub.remove_function(id);
@@ -68,7 +71,8 @@ impl Node {
         self.store.events().map(Events)
     }
 
-    /// Returns the events of this node, without the changes of keys. [Details](Async::events_without_changes)
+    /// Returns the events of this node, without the changes of keys.
+    /// [Details](Async::events_without_changes)
     pub fn events_without_changes(&self) -> Result<Events, TooManyWatchers> {
         self.store.events_without_changes().map(Events)
     }
@@ -88,7 +92,8 @@ impl Node {
         self.store.redis_addr()
     }
 
-    /// Returns the address of the sentinel port, if one is configured. [Details](Async::redis_sentinel_addr)
+    /// Returns the address of the sentinel port, if one is configured.
+    /// [Details](Async::redis_sentinel_addr)
     pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
         self.store.redis_sentinel_addr()
     }
@@ -196,7 +201,8 @@ impl Node {
         self.end();
     }
 
-    /// Sets the address at which the other members connect to a node. [Details](Async::update_address)
+    /// Sets the address at which the other members connect to a node.
+    /// [Details](Async::update_address)
     #[doc(alias = "member_update")]
     pub fn update_address(&self, node: &NodeId, address: Address) -> Result<u64, Error> {
         wait(self.store.update_address(node, address))

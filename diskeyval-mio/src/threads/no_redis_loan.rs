@@ -1,5 +1,5 @@
-//! Stands in for `redis.rs` where no Redis port borrows the driver: without the feature `redis`, and on other
-//! systems than Linux.
+//! Stands in for `redis.rs` where no Redis port borrows the driver: without the feature `redis`,
+//! and on other systems than Linux.
 
 use std::io;
 

@@ -1,7 +1,8 @@
 //! The thread of the Redis port borrows the driver while requests come one at a time, and often.
 //!
-//! The thread then waits in the poll of the driver, which also watches the poll of the port. It puts the
-//! driver down before each turn of the port: if a command is slow, the io thread takes the driver back.
+//! The thread then waits in the poll of the driver, which also watches the poll of the port. It
+//! puts the driver down before each turn of the port: if a command is slow, the io thread takes the
+//! driver back.
 
 use std::io;
 use std::task::Waker;
@@ -23,7 +24,9 @@ pub(super) struct PortLoan {
 impl PortLoan {
     /// Lends the driver if the port has asked for it, and blocks until the loan is over.
     pub(super) fn lend_on_request(&self, running: Box<Running>) -> Box<Running> {
-        let Some(waker) = self.waker.get().filter(|_| self.loan.take_request()) else { return running };
+        let Some(waker) = self.waker.get().filter(|_| self.loan.take_request()) else {
+            return running;
+        };
         let mut running = self.loan.lend(running, || waker.wake_by_ref());
         running.driving.unwatch_poll();
         running
@@ -44,7 +47,10 @@ pub(crate) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> 
                 }
                 loan.give_back(running);
             }
-            None if traffic.is_single() && is_frequent && traffic.pay_for_loan(wait.connections) => {
+            None if traffic.is_single()
+                && is_frequent
+                && traffic.pay_for_loan(wait.connections) =>
+            {
                 waker.get_or_init(|| wait.waker());
                 loan.request();
             }
@@ -55,7 +61,11 @@ pub(crate) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> 
 }
 
 /// Runs the node until the wait of the port is over, or the loan.
-fn drive(mut running: Box<Running>, loan: &Loan<Box<Running>>, wait: &mut PortWait) -> io::Result<()> {
+fn drive(
+    mut running: Box<Running>,
+    loan: &Loan<Box<Running>>,
+    wait: &mut PortWait,
+) -> io::Result<()> {
     let mut left = if wait.has_more() { Some(Duration::ZERO) } else { wait.timeout };
     let deadline = left.map(|left| Instant::now() + left);
     loop {
@@ -92,7 +102,8 @@ impl Traffic {
     /// A request pays for so many connections of a loan.
     const CONNECTIONS: usize = 8;
 
-    /// Adds a turn. Returns `true` if it had a request, so soon after the last that a loan would have lasted.
+    /// Adds a turn. Returns `true` if it had a request, so soon after the last that a loan would
+    /// have lasted.
     fn add(&mut self, clients: usize, requests: usize, now: Instant) -> bool {
         self.singles = match (clients, requests) {
             (0 | 1, 0) => return false,
@@ -103,8 +114,8 @@ impl Traffic {
         self.last_request.replace(now).is_some_and(|last| now.duration_since(last) < PATIENCE)
     }
 
-    /// Returns `true`, once, if enough requests have come for another loan. When one begins, the kernel visits
-    /// each connection of the port.
+    /// Returns `true`, once, if enough requests have come for another loan. When one begins, the
+    /// kernel visits each connection of the port.
     fn pay_for_loan(&mut self, connections: usize) -> bool {
         let is_paid = self.since_loan >= connections / Self::CONNECTIONS;
         if is_paid {

@@ -54,9 +54,14 @@ impl Connection {
     pub(crate) fn read(&mut self) -> Reply {
         let mut line = Vec::new();
         self.0.read_until(b'\n', &mut line).expect("a reply");
-        let [kind, rest @ .., b'\r', b'\n'] = &line[..] else { panic!("no reply: {}", line.escape_ascii()) };
-        let mut reply =
-            Reply { kind: char::from(*kind), text: rest.escape_ascii().to_string(), items: Vec::new() };
+        let [kind, rest @ .., b'\r', b'\n'] = &line[..] else {
+            panic!("no reply: {}", line.escape_ascii())
+        };
+        let mut reply = Reply {
+            kind: char::from(*kind),
+            text: rest.escape_ascii().to_string(),
+            items: Vec::new(),
+        };
         match (reply.kind, reply.text.parse::<usize>()) {
             ('$' | '=', Ok(length)) => {
                 let mut bytes = vec![0; length + 2];

@@ -3,7 +3,8 @@
 use crate::connection::request;
 use crate::server::{Clients, Original, start_node};
 
-/// Each difference with requests that show it. Without requests, it takes several nodes, a race, a restart or a certain processor.
+/// Each difference with requests that show it. Without requests, it takes several nodes, a race, a
+/// restart or a certain processor.
 const DIFFERENCES: &[(&str, &[&[&str]])] = &[
     ("Counts of clients are those of one node.", &[]),
     ("A flush deletes key by key.", &[&["SET", "k", "v"], &["FLUSHDB"]]),
@@ -36,8 +37,12 @@ const DIFFERENCES: &[(&str, &[&[&str]])] = &[
 fn the_manual_has_the_same_list() {
     let manual = include_str!("../../../docs/src/redis.md");
     let (_, section) = manual.split_once("## Differences from Redis").expect("the section");
-    let titles = section.lines().filter_map(|line| Some(line.strip_prefix("- **")?.split_once("**")?.0));
-    assert_eq!(titles.collect::<Vec<_>>(), DIFFERENCES.iter().map(|(title, _)| *title).collect::<Vec<_>>());
+    let titles =
+        section.lines().filter_map(|line| Some(line.strip_prefix("- **")?.split_once("**")?.0));
+    assert_eq!(
+        titles.collect::<Vec<_>>(),
+        DIFFERENCES.iter().map(|(title, _)| *title).collect::<Vec<_>>()
+    );
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Sends the same drawn requests to `redis-server` 7.0 and to a node, and compares replies and events.
+//! Sends the same drawn requests to `redis-server` 7.0 and to a node, and compares replies and
+//! events.
 //!
 //! `SEEDS=100..5000 cargo test-all --test comparison` tries other seeds.
 #![cfg(unix)]
@@ -29,11 +30,16 @@ fn compare(seeds: Range<u64>, send: Send) -> impl Iterator<Item = String> {
     seeds.filter_map(move |seed| {
         let (original, (_cluster, port)) = (&original, &node);
         let protocol = if seed % 2 == 0 { "2" } else { "3" };
-        let [mut redis, mut node] = [original.port, *port].map(|port| Clients::connect(port, protocol));
+        let [mut redis, mut node] =
+            [original.port, *port].map(|port| Clients::connect(port, protocol));
         let (mut requests, mut report) = (Requests::new(seed), Vec::new());
         for (client, words) in (0..DRAWS).flat_map(|_| requests.draw()) {
             let (theirs, ours) = (redis.observe(client, &words), send(&mut node, client, &words));
-            report.push(format!("{client}: {:.300} -> {:.300}", show(&words), format!("{:?}", theirs.reply)));
+            report.push(format!(
+                "{client}: {:.300} -> {:.300}",
+                show(&words),
+                format!("{:?}", theirs.reply)
+            ));
             if theirs != ours {
                 let last = report[report.len().saturating_sub(6)..].join("\n");
                 return Some(format!(

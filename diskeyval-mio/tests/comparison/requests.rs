@@ -78,10 +78,11 @@ const OTHERS: &[&str] = &[
     "GET $key $key?",
 ];
 
-/// `call` carries out a part of the arguments, and adds the reply to `r`. Redis does not define what a script returns for 2^63.
-const PRELUDE: &str = "local r = {} local function call(first, last) \
-    local reply = redis.pcall(unpack(ARGV, first, last)) \
-    r[#r + 1] = reply ~= 2^63 and reply or false end ";
+/// `call` carries out a part of the arguments, and adds the reply to `r`. Redis does not define
+/// what a script returns for 2^63.
+const PRELUDE: &str = "local r = {} local function call(first, last) local reply = \
+                       redis.pcall(unpack(ARGV, first, last)) r[#r + 1] = reply ~= 2^63 and reply \
+                       or false end ";
 
 /// What scripts return. `r` has the replies of their commands.
 const RESULTS: &[&str] = &[
@@ -104,7 +105,8 @@ const RESULTS: &[&str] = &[
 
 pub(crate) struct Requests {
     choices: Choices<'static>,
-    /// The thousands of seconds that keys were given to live. None comes twice, so `GT` and `LT` never compare milliseconds.
+    /// The thousands of seconds that keys were given to live. None comes twice, so `GT` and `LT`
+    /// never compare milliseconds.
     lives: Vec<u64>,
 }
 
@@ -137,7 +139,10 @@ impl Requests {
             let sender = if self.choices.chance(1, 5) { 1 - client } else { client };
             steps.push((sender, self.command_or_script()));
         }
-        steps.push((client, request(&[if self.choices.chance(1, 10) { "DISCARD" } else { "EXEC" }])));
+        steps.push((
+            client,
+            request(&[if self.choices.chance(1, 10) { "DISCARD" } else { "EXEC" }]),
+        ));
         steps
     }
 
@@ -150,7 +155,8 @@ impl Requests {
     }
 
     fn script(&mut self) -> Request {
-        let mut text = (*self.choices.pick(&["", "redis.setresp(3) ", "#!lua\n"])).to_owned() + PRELUDE;
+        let mut text =
+            (*self.choices.pick(&["", "redis.setresp(3) ", "#!lua\n"])).to_owned() + PRELUDE;
         let mut arguments = Vec::new();
         for _ in 0..self.choices.between(1, 3) {
             let first = arguments.len() + 1;
@@ -181,7 +187,9 @@ impl Requests {
             "$key" => &[b"a", b"b", b"c", b"d\xff"],
             "$field" => &[b"f", b"g", b"", b"\0"],
             "$value" => &[b"", b"1", b"x", b" 1", b"01", b"1.5", b"\xff\0\r\n", &[b'v'; 700]],
-            "$number" => &[b"0", b"1", b"-7", b"12", b"9223372036854775807", b"-9223372036854775808", b"one"],
+            "$number" => {
+                &[b"0", b"1", b"-7", b"12", b"9223372036854775807", b"-9223372036854775808", b"one"]
+            }
             "$float" => &[b"0", b"0.5", b"-2.25", b"1e3", b"inf", b"one"],
             "$place" => &[b"0", b"1", b"3", b"-1", b"-4", b"650", b"900"],
             "$exists" => &[b"NX", b"XX"],

@@ -26,10 +26,13 @@ impl Original {
         let mut command = Command::new(&program);
         command.args(["--bind", "127.0.0.1", "--port", &port.to_string(), "--save", ""]);
         command.args(["--notify-keyspace-events", "KEg$hx"]).stdout(Stdio::piped());
-        let mut process =
-            Process::start(&mut command).expect("redis-server 7.0 is installed, or REDIS_SERVER names it");
+        let mut process = Process::start(&mut command)
+            .expect("redis-server 7.0 is installed, or REDIS_SERVER names it");
         let log = lines(process.stdout.take().expect("a pipe"));
-        assert!(log.iter().any(|line| line.contains("Ready to accept")), "{program} does not start");
+        assert!(
+            log.iter().any(|line| line.contains("Ready to accept")),
+            "{program} does not start"
+        );
         let info = Connection::open(port).ask(&request(&["INFO", "server"]));
         assert!(info.text.contains("redis_version:7.0."), "the replies are those of 7.0: {info:?}");
         Original { _process: process, _log: log, port }
@@ -43,8 +46,12 @@ pub(crate) fn start_node() -> (Cluster, u16) {
         config
     };
     let cluster = Cluster::dev_with(1, with_redis).expect("a cluster");
-    let port =
-        cluster.leader(Duration::from_secs(120)).expect("it leads").redis_addr().expect("a port").port();
+    let port = cluster
+        .leader(Duration::from_secs(120))
+        .expect("it leads")
+        .redis_addr()
+        .expect("a port")
+        .port();
     (cluster, port)
 }
 
@@ -67,7 +74,8 @@ pub(crate) struct Clients {
 impl Clients {
     /// Deletes all keys, and connects.
     pub(crate) fn connect(port: u16, protocol: &str) -> Clients {
-        let [mut first, second, mut subscriber, mut publisher] = [(); 4].map(|()| Connection::open(port));
+        let [mut first, second, mut subscriber, mut publisher] =
+            [(); 4].map(|()| Connection::open(port));
         assert_eq!(publisher.ask(&request(&["FLUSHALL"])).text, "OK");
         first.ask(&request(&["HELLO", protocol]));
         subscriber.ask(&request(&["PSUBSCRIBE", "*"]));
@@ -79,9 +87,10 @@ impl Clients {
         let queued = &mut self.queued[client];
         match &words[0][..] {
             _ if reply.text == "QUEUED" => queued.push(words.clone()),
-            b"EXEC" => {
-                queued.drain(..).zip(&mut reply.items).for_each(|(words, item)| normalize(&words, item))
-            }
+            b"EXEC" => queued
+                .drain(..)
+                .zip(&mut reply.items)
+                .for_each(|(words, item)| normalize(&words, item)),
             b"DISCARD" => queued.clear(),
             _ => normalize(words, &mut reply),
         }

@@ -14,7 +14,11 @@ impl Product for Mio {
         Adapter::is_of_the_process(self, thread)
     }
 
-    fn start(&self, listener: Option<TcpListener>, config: Config) -> Result<api::Node, StartError> {
+    fn start(
+        &self,
+        listener: Option<TcpListener>,
+        config: Config,
+    ) -> Result<api::Node, StartError> {
         match listener {
             Some(listener) => Node::start_on(listener, config).map(Into::into),
             None => Node::start(config).map(Into::into),
@@ -30,7 +34,10 @@ impl Product for Mio {
             Some(listener) => Node::with_driver_on(listener, config)?,
             None => Node::with_driver(config)?,
         };
-        Ok((node.into(), Box::new(move || while driver.turn_within(Duration::MAX).is_continue() {})))
+        Ok((
+            node.into(),
+            Box::new(move || while driver.turn_within(Duration::MAX).is_continue() {}),
+        ))
     }
 
     fn connect(&self, config: ClientConfig) -> Result<api::Client, StartError> {

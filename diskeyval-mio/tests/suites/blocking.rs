@@ -1,13 +1,13 @@
-//! One pass over the blocking wrappers: each reaches its async call, with its arguments in their places. The
-//! suite `api` tests the calls.
+//! One pass over the blocking wrappers: each reaches its async call, with its arguments in their
+//! places. The suite `api` tests the calls.
 
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
 use diskeyval_mio::{
-    Added, Cluster, Command, Error, Expect, Expiry, KeyRange, MemberChange, Node, NodeId, Op, Read, Refusal,
-    RenewalError, WatchEvent,
+    Added, Cluster, Command, Error, Expect, Expiry, KeyRange, MemberChange, Node, NodeId, Op, Read,
+    Refusal, RenewalError, WatchEvent,
 };
 
 /// A timeout that even a very busy machine does not reach.
@@ -56,20 +56,36 @@ fn keys(node: &Node) -> Outcome {
     node.update("k", |old| [old.unwrap_or_default(), b"0"].concat())?;
     assert_eq!(node.try_update("k", |old| Ok::<_, Error>(("7", old.map(<[u8]>::len))))?, Some(2));
     assert_eq!(node.transaction(|tx| tx.get("k"))?, Some("7".into()));
-    assert_eq!((node.counter("k")?, node.exists("k")?, node.len()?, node.is_empty()?), (7, true, 1, false));
-    assert!(node.compare_and_delete("k", Expect::value("7"))?.swapped() && !node.delete("k")?.found);
+    assert_eq!(
+        (node.counter("k")?, node.exists("k")?, node.len()?, node.is_empty()?),
+        (7, true, 1, false)
+    );
+    assert!(
+        node.compare_and_delete("k", Expect::value("7"))?.swapped() && !node.delete("k")?.found
+    );
 
     node.submit(Command::set("a", "1")).wait()?;
-    assert!(node.submit_batch(Op::set("b", "2")).wait()?.applied && node.batch(Op::set("c", "3"))?.applied);
-    assert_eq!(node.submit_get("a", Read::Lease).wait()?.map(|found| found.value), Some("1".into()));
-    assert_eq!((node.count(KeyRange::all())?, node.scan(KeyRange::all(), Read::Local)?.count), (3, 3));
+    assert!(
+        node.submit_batch(Op::set("b", "2")).wait()?.applied
+            && node.batch(Op::set("c", "3"))?.applied
+    );
+    assert_eq!(
+        node.submit_get("a", Read::Lease).wait()?.map(|found| found.value),
+        Some("1".into())
+    );
+    assert_eq!(
+        (node.count(KeyRange::all())?, node.scan(KeyRange::all(), Read::Local)?.count),
+        (3, 3)
+    );
 
     assert!(node.expire("a", LONG)? && node.get_and_expire("b", LONG)?.is_some());
     node.with_expiry(LONG).set("c", "3")?;
     node.set_with("d", "4", LONG)?;
     _ = node.add_expiring("e", 5, LONG)?;
     let view = node.view_with(Read::Linearizable)?;
-    assert!(b"abcde".chunks(1).all(|key| view.expires_in(key).is_some()) && node.view()?.len() == 5);
+    assert!(
+        b"abcde".chunks(1).all(|key| view.expires_in(key).is_some()) && node.view()?.len() == 5
+    );
     Ok(())
 }
 
@@ -90,7 +106,10 @@ fn typed(node: &Node) -> Outcome {
     assert_eq!(node.transaction(|tx| numbers.range_in(tx, KeyRange::prefix("feed/")))?, feed);
     assert!(node.append("feed/", "")? > feed[1].0);
     node.transaction(|tx| numbers.set_in_with(tx, "n", &8, Expiry::Keep))?;
-    assert_eq!([numbers.get_with("n", Read::Local)?, numbers.get_and_expire("n", LONG)?], [Some(8); 2]);
+    assert_eq!(
+        [numbers.get_with("n", Read::Local)?, numbers.get_and_expire("n", LONG)?],
+        [Some(8); 2]
+    );
     assert_eq!(
         (numbers.mirror("n")?.get("n")?, numbers.scan(KeyRange::one("n"), Read::Local)?.count),
         (Some(8), 1)
@@ -98,7 +117,9 @@ fn typed(node: &Node) -> Outcome {
     let mut watchers = [numbers.watch_prefix("n")?, numbers.watch(KeyRange::one("n"))?];
     assert!(numbers.compare_and_delete("n", &8)?.swapped() && !numbers.exists("n")?);
     for (watcher, value) in watchers.iter_mut().zip([Some(8), None]) {
-        assert!(matches!(watcher.next(), Some(WatchEvent::Update(update)) if update.value == Ok(value)));
+        assert!(
+            matches!(watcher.next(), Some(WatchEvent::Update(update)) if update.value == Ok(value))
+        );
     }
     let bytes = node.typed_postcard::<u8>().with_expiry(LONG);
     bytes.set_with("n", &9, LONG)?;
@@ -113,7 +134,8 @@ fn locks(node: &Node) -> Outcome {
     let mut holders = node.watch_holder("job")?;
     let lock = node.lock("job", LONG)?;
     assert!(
-        node.try_lock("job", LONG)?.is_none() && node.lock_timeout("job", LONG, Duration::ZERO)?.is_none()
+        node.try_lock("job", LONG)?.is_none()
+            && node.lock_timeout("job", LONG, Duration::ZERO)?.is_none()
     );
     let holder = holders.changed()?;
     assert_eq!([holders.current(), node.holder("job")?], [holder.clone(), holder.clone()]);
@@ -143,7 +165,9 @@ fn watches(node: &Node) -> Outcome {
     assert!(mirror.changed()?.len() == 1 && mirror.view().len() == 1 && mirror.age() < LONG);
     assert!(events.any(|notice| notice.change().is_some_and(|change| change.revision == revision)));
     while events.try_next().is_some() {}
-    assert!(!events.is_over() && node.events_without_changes()?.next_timeout(Duration::ZERO).is_none());
+    assert!(
+        !events.is_over() && node.events_without_changes()?.next_timeout(Duration::ZERO).is_none()
+    );
     Ok(())
 }
 
@@ -151,7 +175,12 @@ fn state(node: &Node) -> Outcome {
     node.wait_open()?;
     node.wait_ready(LONG)?;
     node.readiness()?;
-    assert!(node.ready() && node.fault().is_none() && node.record().is_some() && node.peers().len() == 2);
+    assert!(
+        node.ready()
+            && node.fault().is_none()
+            && node.record().is_some()
+            && node.peers().len() == 2
+    );
     assert_eq!([node.monitor_addr(), node.redis_addr(), node.redis_sentinel_addr()], [None; 3]);
     assert!(node.status()?.node_id == *node.id() && node.local_addr().port() != 0);
     assert!(node.prometheus()?.contains("diskeyval_keys") && node.metrics().commits_applied > 0);
@@ -169,7 +198,11 @@ fn members(node: &Node) -> Outcome {
     let absent = NodeId::new("absent")?;
     node.add_learner("absent".parse()?)?;
     node.update_address(&absent, "127.0.0.1:1".parse()?)?;
-    assert!(node.members()?.iter().any(|member| member.node_id == absent && member.address == "127.0.0.1:1"));
+    assert!(
+        node.members()?
+            .iter()
+            .any(|member| member.node_id == absent && member.address == "127.0.0.1:1")
+    );
     node.remove(&absent)?;
     assert!(node.promote(&absent).is_err() && node.reconfigure([]).is_err());
     node.submit_change(MemberChange::Remove { node: absent }).wait()?;

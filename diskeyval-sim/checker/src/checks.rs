@@ -1,5 +1,5 @@
-//! Fast checks with exact messages. They are necessary, but not sufficient: a violation is always an error,
-//! but only the search of [`linear`](crate::linear) finds all errors.
+//! Fast checks with exact messages. They are necessary, but not sufficient: a violation is always
+//! an error, but only the search of [`linear`](crate::linear) finds all errors.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,7 @@
 //! The source of all random choices: a seed, bytes, or an enumeration of all possibilities.
 //!
-//! Whatever makes a history draws from it: the simulator, and the clients and faults of real clusters.
+//! Whatever makes a history draws from it: the simulator, and the clients and faults of real
+//! clusters.
 
 use core::time::Duration;
 
@@ -29,16 +30,16 @@ struct Digit {
 }
 
 impl Choices<'static> {
-    /// Returns pseudo-random choices. The same seed gives the same choices on every machine and in every
-    /// version.
+    /// Returns pseudo-random choices. The same seed gives the same choices on every machine and in
+    /// every version.
     pub fn from_seed(seed: u64) -> Choices<'static> {
         Choices { source: Source::Seed(seed) }
     }
 }
 
 impl<'c> Choices<'c> {
-    /// Returns choices that are made by bytes, from a fuzzer for example. Small changes of the bytes lead to
-    /// small changes of the run. Without bytes, the run is the simplest possible.
+    /// Returns choices that are made by bytes, from a fuzzer for example. Small changes of the
+    /// bytes lead to small changes of the run. Without bytes, the run is the simplest possible.
     pub fn from_bytes(bytes: &'c [u8]) -> Choices<'c> {
         Choices { source: Source::Bytes(bytes) }
     }
@@ -55,8 +56,8 @@ impl<'c> Choices<'c> {
                 u64::try_from(wide >> 64).expect("a number below the bound")
             }
             Source::Bytes(bytes) => {
-                let wanted =
-                    usize::try_from((u64::BITS - (bound - 1).leading_zeros()).div_ceil(8)).expect("small");
+                let wanted = usize::try_from((u64::BITS - (bound - 1).leading_zeros()).div_ceil(8))
+                    .expect("small");
                 let (taken, rest) = bytes.split_at(wanted.min(bytes.len()));
                 *bytes = rest;
                 taken.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte)) % bound
@@ -66,7 +67,10 @@ impl<'c> Choices<'c> {
                     digits.push(Digit { value: 0, bound });
                 }
                 let digit = digits[*next];
-                assert_eq!(digit.bound, bound, "an enumerated run must ask the same questions again");
+                assert_eq!(
+                    digit.bound, bound,
+                    "an enumerated run must ask the same questions again"
+                );
                 *next += 1;
                 digit.value
             }
@@ -81,7 +85,8 @@ impl<'c> Choices<'c> {
     /// Returns a duration in `from..=to`.
     #[doc(hidden)]
     pub fn span(&mut self, (from, to): (Duration, Duration)) -> Duration {
-        let nanos = |span: Duration| u64::try_from(span.as_nanos()).expect("a setting that was checked");
+        let nanos =
+            |span: Duration| u64::try_from(span.as_nanos()).expect("a setting that was checked");
         Duration::from_nanos(self.between(nanos(from), nanos(to)))
     }
 
@@ -90,7 +95,8 @@ impl<'c> Choices<'c> {
         usize::try_from(self.below(bound as u64)).expect("below a length")
     }
 
-    /// Returns `true` in `so_many` of `of` cases. The first choice, and so the simplest, is `false`.
+    /// Returns `true` in `so_many` of `of` cases. The first choice, and so the simplest, is
+    /// `false`.
     pub fn chance(&mut self, so_many: u64, of: u64) -> bool {
         self.below(of) >= of - so_many.min(of)
     }
@@ -101,8 +107,8 @@ impl<'c> Choices<'c> {
     }
 }
 
-/// Calls a function for every sequence of choices that it can make, which turns a random test of something
-/// small into a proof. Returns the number of sequences.
+/// Calls a function for every sequence of choices that it can make, which turns a random test of
+/// something small into a proof. Returns the number of sequences.
 pub fn for_all(mut run: impl FnMut(&mut Choices<'static>)) -> u64 {
     let mut digits = Vec::new();
     let mut runs = 0;
@@ -110,7 +116,9 @@ pub fn for_all(mut run: impl FnMut(&mut Choices<'static>)) -> u64 {
         let mut choices = Choices { source: Source::Counting { digits, next: 0 } };
         run(&mut choices);
         runs += 1;
-        let Source::Counting { digits: used, .. } = choices.source else { unreachable!("it counts") };
+        let Source::Counting { digits: used, .. } = choices.source else {
+            unreachable!("it counts")
+        };
         digits = used;
         while digits.pop_if(|last| last.value + 1 == last.bound).is_some() {}
         match digits.last_mut() {

@@ -1,7 +1,7 @@
 //! What clients did and what nodes reported: the input of the checker.
 //!
-//! A history is a list of [`Record`]s. As text it is one JSON object a line; [`lines`](crate::lines) reads
-//! and writes that form.
+//! A history is a list of [`Record`]s. As text it is one JSON object a line;
+//! [`lines`](crate::lines) reads and writes that form.
 
 use core::fmt;
 
@@ -26,10 +26,11 @@ pub struct Operation {
     /// When the request was sent, in nanoseconds.
     pub call: u64,
     /// When the answer arrived, or the client gave up, on the clock of `call`. It is required for
-    /// [`Outcome::Ok`]. An operation without it is treated as if it never ended, which only weakens checks.
+    /// [`Outcome::Ok`]. An operation without it is treated as if it never ended, which only weakens
+    /// checks.
     pub returned: Option<u64>,
-    /// For a write that took effect: the revision that it was given. For a read that found a value: the
-    /// revision of the write of that value. Ignored for everything else.
+    /// For a write that took effect: the revision that it was given. For a read that found a value:
+    /// the revision of the write of that value. Ignored for everything else.
     pub revision: Option<u64>,
 }
 
@@ -78,9 +79,9 @@ pub enum Outcome<T> {
 /// A change of the store, as one node reported it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Event {
-    /// The node, or more exactly the stream: the events of one name are one unbroken stream, in the order of
-    /// the history. It may begin late and end early. A node that restarts, or reports that it skipped events,
-    /// begins a new stream, which needs its own name (`"n1#2"`, for example).
+    /// The node, or more exactly the stream: the events of one name are one unbroken stream, in the
+    /// order of the history. It may begin late and end early. A node that restarts, or reports that
+    /// it skipped events, begins a new stream, which needs its own name (`"n1#2"`, for example).
     pub node: String,
     /// The key.
     pub key: String,
@@ -92,8 +93,9 @@ pub struct Event {
     pub at: u64,
 }
 
-/// Everything that was recorded of one run of a store, from its beginning: every key is absent at first, and
-/// every write is recorded. The order of the operations does not matter; that of one node's events does.
+/// Everything that was recorded of one run of a store, from its beginning: every key is absent at
+/// first, and every write is recorded. The order of the operations does not matter; that of one
+/// node's events does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct History {
     operations: Vec<Numbered<Operation>>,
@@ -104,7 +106,8 @@ pub struct History {
 /// A record and its line number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Numbered<T> {
-    /// The number of the line that it was read from, counted from 1; otherwise its position in the history.
+    /// The number of the line that it was read from, counted from 1; otherwise its position in the
+    /// history.
     pub line: u64,
     /// The record.
     pub record: T,
@@ -144,8 +147,10 @@ impl History {
 impl History {
     /// Returns all records, ordered by line.
     pub fn records(&self) -> impl Iterator<Item = Record> + '_ {
-        let operations = self.operations.iter().map(|op| (op.line, Record::Operation(op.record.clone())));
-        let events = self.events.iter().map(|event| (event.line, Record::Event(event.record.clone())));
+        let operations =
+            self.operations.iter().map(|op| (op.line, Record::Operation(op.record.clone())));
+        let events =
+            self.events.iter().map(|event| (event.line, Record::Event(event.record.clone())));
         let mut all: Vec<(u64, Record)> = operations.chain(events).collect();
         all.sort_by_key(|(line, _)| *line);
         all.into_iter().map(|(_, record)| record)
@@ -201,7 +206,9 @@ impl Operation {
             Action::Set { outcome: Outcome::Ok(()), .. } => Effect::Certain,
             Action::Set { outcome: Outcome::Refused, .. } | Action::Get { .. } => Effect::None,
             Action::Set { outcome: Outcome::Unknown, .. } => Effect::Possible,
-            Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => of_answer(outcome),
+            Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => {
+                of_answer(outcome)
+            }
         }
     }
 
@@ -229,7 +236,8 @@ impl Operation {
 
     /// Returns the revision of the value that this read found.
     pub(crate) fn revision_read(&self) -> Option<u64> {
-        self.revision.filter(|_| matches!(self.action, Action::Get { outcome: Outcome::Ok(Some(_)) }))
+        self.revision
+            .filter(|_| matches!(self.action, Action::Get { outcome: Outcome::Ok(Some(_)) }))
     }
 }
 
@@ -253,12 +261,16 @@ impl fmt::Display for Operation {
             }
             Action::Delete { outcome } => {
                 write!(f, "delete {} -> ", Quoted(&self.key))?;
-                tell(f, outcome, |f, found| f.write_str(if *found { "found" } else { "not found" }))?;
+                tell(f, outcome, |f, found| {
+                    f.write_str(if *found { "found" } else { "not found" })
+                })?;
             }
             Action::CompareAndSet { expect, value, outcome } => {
                 let (expect, value) = (OrAbsent(expect.as_deref()), OrAbsent(value.as_deref()));
                 write!(f, "cas {} from {expect} to {value} -> ", Quoted(&self.key))?;
-                tell(f, outcome, |f, swapped| f.write_str(if *swapped { "swapped" } else { "not swapped" }))?;
+                tell(f, outcome, |f, swapped| {
+                    f.write_str(if *swapped { "swapped" } else { "not swapped" })
+                })?;
             }
         }
         match self.revision {

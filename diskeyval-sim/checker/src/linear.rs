@@ -1,9 +1,10 @@
-//! Checks linearizability: whether there is an order of the operations, each taking effect between its call
-//! and its return, that explains all answers.
+//! Checks linearizability: whether there is an order of the operations, each taking effect between
+//! its call and its return, that explains all answers.
 //!
-//! Linearizability is local: since every operation concerns one key, a history is linearizable if it is so
-//! for each key. So each key is checked by itself, as a register that is absent at first. An operation with
-//! an unknown outcome may take effect at any time after its call, or never. A refused one has no effect.
+//! Linearizability is local: since every operation concerns one key, a history is linearizable if
+//! it is so for each key. So each key is checked by itself, as a register that is absent at first.
+//! An operation with an unknown outcome may take effect at any time after its call, or never. A
+//! refused one has no effect.
 
 use crate::history::Operation;
 
@@ -19,7 +20,8 @@ use search::Found;
 /// Limits the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// The number of search steps for each key. A million take less than a second and about 50 megabytes.
+    /// The number of search steps for each key. A million take less than a second and about 50
+    /// megabytes.
     pub steps: u64,
 }
 

@@ -13,11 +13,11 @@
 //! {"op":"event","node":str,"key":str,"value":str|null,"revision":int,"at":int}
 //! ```
 //!
-//! `result` is what a get read (`null`: absent), whether a cas swapped (bool), whether a delete found a value
-//! (bool), and `null` for a set. If the outcome is not `ok`, it is `null` and ignored. `revision` is
-//! optional. Any other field is `null` or missing if it does not apply; a field that is required must be
-//! present, even if it is `null`. An unknown field is an error, so that a misspelt one does not silently
-//! weaken a check.
+//! `result` is what a get read (`null`: absent), whether a cas swapped (bool), whether a delete
+//! found a value (bool), and `null` for a set. If the outcome is not `ok`, it is `null` and
+//! ignored. `revision` is optional. Any other field is `null` or missing if it does not apply; a
+//! field that is required must be present, even if it is `null`. An unknown field is an error, so
+//! that a misspelt one does not silently weaken a check.
 
 use core::fmt;
 use std::io::{self, BufRead, Read};
@@ -34,9 +34,14 @@ pub const MAX_LINE: usize = 16 << 20;
 pub fn to_line(record: &Record) -> String {
     match record {
         Record::Operation(operation) => json(&OperationLine::from(operation)),
-        Record::Event(Event { node, key, value, revision, at }) => {
-            json(&EventLine { op: "event", node, key, value: value.as_deref(), revision: *revision, at: *at })
-        }
+        Record::Event(Event { node, key, value, revision, at }) => json(&EventLine {
+            op: "event",
+            node,
+            key,
+            value: value.as_deref(),
+            revision: *revision,
+            at: *at,
+        }),
     }
 }
 
@@ -142,7 +147,8 @@ fn beginning(line: &[u8]) -> String {
     text + dots
 }
 
-/// Removes the line number from an error: the parser sees only one line, so its number would be misleading.
+/// Removes the line number from an error: the parser sees only one line, so its number would be
+/// misleading.
 fn explain(error: &serde_json::Error) -> String {
     let text = error.to_string();
     match text.rfind(" at line ") {
@@ -194,8 +200,11 @@ impl<'a> From<&'a Operation> for OperationLine<'a> {
         let (op, value, expect, result) = match &operation.action {
             Action::Set { value, .. } => ("set", Some(value.as_str()), None, Answer::Null),
             Action::Get { outcome } => {
-                let read =
-                    if let Outcome::Ok(Some(read)) = outcome { Answer::Text(read) } else { Answer::Null };
+                let read = if let Outcome::Ok(Some(read)) = outcome {
+                    Answer::Text(read)
+                } else {
+                    Answer::Null
+                };
                 ("get", None, None, read)
             }
             Action::Delete { outcome } => ("delete", None, None, answer(outcome)),
@@ -248,7 +257,9 @@ struct Fields {
     at: Option<u64>,
 }
 
-fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
 }
 
@@ -292,7 +303,10 @@ impl Fields {
             "set" | "get" | "delete" | "cas" => self.operation().map(Record::Operation),
             other => {
                 let other = crate::history::Quoted(other);
-                Err(format!("`op` is {other}; it must be \"set\", \"get\", \"delete\", \"cas\" or \"event\""))
+                Err(format!(
+                    "`op` is {other}; it must be \"set\", \"get\", \"delete\", \"cas\" or \
+                     \"event\""
+                ))
             }
         }
     }
@@ -332,11 +346,14 @@ impl Fields {
             return Err(format!("it returned at {returned}, before its call at {call}"));
         }
         if ended.how == "ok" && self.returned.is_none() {
-            return Err("`outcome` is \"ok\", but `return` says that there was no answer".to_owned());
+            return Err(
+                "`outcome` is \"ok\", but `return` says that there was no answer".to_owned()
+            );
         }
         let action = match op.as_str() {
             "set" => {
-                let value = need("value", self.value)?.ok_or("a set needs a `value` that is not null")?;
+                let value =
+                    need("value", self.value)?.ok_or("a set needs a `value` that is not null")?;
                 Action::Set { value, outcome: ended.nothing()? }
             }
             "get" => Action::Get { outcome: ended.value()? },
@@ -390,7 +407,9 @@ impl Ended {
         wanted: &str,
     ) -> Result<Outcome<T>, String> {
         match self.how.as_str() {
-            "ok" => answer(self.result).map(Outcome::Ok).ok_or_else(|| format!("`result` must be {wanted}")),
+            "ok" => answer(self.result)
+                .map(Outcome::Ok)
+                .ok_or_else(|| format!("`result` must be {wanted}")),
             "fail" => Ok(Outcome::Refused),
             "unknown" => Ok(Outcome::Unknown),
             other => {

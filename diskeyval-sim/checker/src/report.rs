@@ -48,7 +48,8 @@ fn inexplicable(
         rule: Rule::NotLinearizable,
         key: key.to_owned(),
         detail: format!(
-            "no order explains these {} operations; until the marked answer, all {explained} had an explanation",
+            "no order explains these {} operations; until the marked answer, all {explained} had \
+             an explanation",
             operations.len()
         ),
         evidence: operations.iter().map(evidence).collect(),
@@ -77,8 +78,8 @@ pub struct Report {
     pub lost: Vec<Violation>,
     /// Writes that took effect more than once.
     pub duplicated: Vec<Violation>,
-    /// Reads with an outdated result; and every key whose answers cannot be explained, unless a lost or
-    /// duplicated write of that key is the reason.
+    /// Reads with an outdated result; and every key whose answers cannot be explained, unless a
+    /// lost or duplicated write of that key is the reason.
     pub stale: Vec<Violation>,
     /// All other violations.
     pub others: Vec<Violation>,
@@ -99,7 +100,8 @@ impl Report {
 
     fn counting(history: &History, keys: usize) -> Report {
         let operations = history.operations();
-        let ended = |how| operations.iter().filter(|operation| operation.record.outcome() == how).count();
+        let ended =
+            |how| operations.iter().filter(|operation| operation.record.outcome() == how).count();
         let mut streams: Vec<&str> =
             history.events().iter().map(|event| event.record.node.as_str()).collect();
         streams.sort_unstable();
@@ -225,11 +227,17 @@ const SHOWN: usize = 20;
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Report { operations, ok, failed, unknown, keys, events, nodes, .. } = self;
-        writeln!(f, "{operations} operations on {keys} keys: {ok} ok, {failed} failed, {unknown} unknown")?;
+        writeln!(
+            f,
+            "{operations} operations on {keys} keys: {ok} ok, {failed} failed, {unknown} unknown"
+        )?;
         writeln!(f, "{events} events of {nodes} nodes")?;
         let (lost, duplicated, stale) = (self.lost.len(), self.duplicated.len(), self.stale.len());
         let others = self.others.len();
-        writeln!(f, "{lost} lost, {duplicated} duplicated, {stale} stale, {others} other violations")?;
+        writeln!(
+            f,
+            "{lost} lost, {duplicated} duplicated, {stale} stale, {others} other violations"
+        )?;
         for class in [&self.lost, &self.duplicated, &self.stale, &self.others] {
             class.iter().take(SHOWN).try_for_each(|violation| write!(f, "\n{violation}"))?;
             if class.len() > SHOWN {
@@ -244,12 +252,21 @@ impl fmt::Display for Report {
             writeln!(f, "\nother violations: {}", counts.join(", "))?;
         }
         if !self.undecided.is_empty() {
-            writeln!(f, "\nundecided: the budget was too small for {} keys:", self.undecided.len())?;
-            self.undecided.iter().take(SHOWN).try_for_each(|key| writeln!(f, "  {}", Quoted(key)))?;
+            writeln!(
+                f,
+                "\nundecided: the budget was too small for {} keys:",
+                self.undecided.len()
+            )?;
+            self.undecided
+                .iter()
+                .take(SHOWN)
+                .try_for_each(|key| writeln!(f, "  {}", Quoted(key)))?;
         }
         match (self.is_clean(), self.undecided.is_empty()) {
             (true, true) => writeln!(f, "every answer has an explanation"),
-            (true, false) => writeln!(f, "no violation was found, but not every key could be decided"),
+            (true, false) => {
+                writeln!(f, "no violation was found, but not every key could be decided")
+            }
             (false, _) => Ok(()),
         }
     }
@@ -262,8 +279,8 @@ impl fmt::Display for Violation {
         writeln!(f, "{rule}, key {}: {detail}", Quoted(key))?;
         // What conflicts with the marked record is near it, on either side.
         let culprit = evidence.iter().position(|one| one.is_culprit);
-        let skipped =
-            culprit.map_or(0, |place| (place + SHOWN / 2).min(evidence.len()).saturating_sub(SHOWN));
+        let skipped = culprit
+            .map_or(0, |place| (place + SHOWN / 2).min(evidence.len()).saturating_sub(SHOWN));
         if skipped > 0 {
             writeln!(f, "  ... {skipped} earlier ones")?;
         }

@@ -1,9 +1,9 @@
-//! A conformance suite for all adapters. It runs an adapter with real sockets, files and clocks, and checks
-//! that it carries out everything that [`diskeyval_core::Effect`] asks for and reports everything that
-//! [`Input`](diskeyval_core::Input) describes.
+//! A conformance suite for all adapters. It runs an adapter with real sockets, files and clocks,
+//! and checks that it carries out everything that [`diskeyval_core::Effect`] asks for and reports
+//! everything that [`Input`](diskeyval_core::Input) describes.
 //!
-//! An adapter needs no hooks for it. It implements [`Adapter`] and [`Node`], which is a page, and calls
-//! [`main`] from a test without a harness:
+//! An adapter needs no hooks for it. It implements [`Adapter`] and [`Node`], which is a page, and
+//! calls [`main`] from a test without a harness:
 //!
 //! ```toml
 //! [[test]]
@@ -39,11 +39,11 @@
 //!                └────────▶ Proxies   ◀════════ sockets ════════┘
 //! ```
 //!
-//! Each node is a process, so that it can be killed without warning. Between any two nodes there is a proxy
-//! that can cut, stall and split their connection.
+//! Each node is a process, so that it can be killed without warning. Between any two nodes there is
+//! a proxy that can cut, stall and split their connection.
 //!
-//! The suite simulates nothing: it uses real time, threads, sockets and files. `-- --list`
-//! prints the cases; every adapter has to pass all of them, and those of [`certificates`] and [`duties`].
+//! The suite simulates nothing: it uses real time, threads, sockets and files. `-- --list` prints
+//! the cases; every adapter has to pass all of them, and those of [`certificates`] and [`duties`].
 
 pub mod api;
 mod cases;
@@ -85,8 +85,8 @@ pub trait Adapter: Sync {
     /// A node of this adapter.
     type Node: Node;
 
-    /// Issues certificates for these nodes, in their order, from an authority that is created for this call
-    /// and then discarded. The default uses [`diskeyval_core::host::certs`].
+    /// Issues certificates for these nodes, in their order, from an authority that is created for
+    /// this call and then discarded. The default uses [`diskeyval_core::host::certs`].
     ///
     /// # Errors
     /// Why no certificates could be issued.
@@ -94,14 +94,17 @@ pub trait Adapter: Sync {
         issue(nodes).map_err(|error| error.to_string())
     }
 
-    /// Starts a node, which from now on listens at the address in `config`. Does not wait for other nodes.
+    /// Starts a node, which from now on listens at the address in `config`. Does not wait for other
+    /// nodes.
     ///
     /// # Errors
-    /// Why the node cannot run: the address is in use, the directory belongs to another node, and so on.
+    /// Why the node cannot run: the address is in use, the directory belongs to another node, and
+    /// so on.
     fn start(&self, config: Config) -> Result<Self::Node, String>;
 
-    /// Returns whether a thread of this name belongs to the runtime of the process, and not to a node: to a
-    /// pool that never shrinks, for example. All other threads must have ended when their node has stopped.
+    /// Returns whether a thread of this name belongs to the runtime of the process, and not to a
+    /// node: to a pool that never shrinks, for example. All other threads must have ended when
+    /// their node has stopped.
     fn is_of_the_process(&self, thread: &str) -> bool {
         let _ = thread;
         false
@@ -110,22 +113,23 @@ pub trait Adapter: Sync {
 
 /// A running node. Many threads send it requests at once.
 pub trait Node: Send + Sync {
-    /// Passes a request to the engine, and blocks until the answer is there. A request that the node no
-    /// longer handles is answered with [`Refusal::Stopped`](diskeyval_core::Refusal::Stopped), one whose
-    /// answer is lost with [`Doubt::Stopped`](diskeyval_core::Doubt::Stopped), and one that cannot be refused
-    /// (a status, a view) with [`Answer::Stopped`].
+    /// Passes a request to the engine, and blocks until the answer is there. A request that the
+    /// node no longer handles is answered with
+    /// [`Refusal::Stopped`](diskeyval_core::Refusal::Stopped), one whose answer is lost with
+    /// [`Doubt::Stopped`](diskeyval_core::Doubt::Stopped), and one that cannot be refused (a
+    /// status, a view) with [`Answer::Stopped`].
     ///
-    /// An asynchronous adapter blocks on the answer here. [`Request::Stop`] is never passed: that is
-    /// [`stop`](Node::stop).
+    /// An asynchronous adapter blocks on the answer here. [`Request::Stop`] is never passed: that
+    /// is [`stop`](Node::stop).
     fn ask(&self, request: Request, budget: Duration) -> Answer;
 
-    /// Stops the node gracefully, and blocks until nothing of it is left: its address and directory are free,
-    /// its connections are closed, and its threads have ended. Called once.
+    /// Stops the node gracefully, and blocks until nothing of it is left: its address and directory
+    /// are free, its connections are closed, and its threads have ended. Called once.
     fn stop(&self);
 }
 
-/// Runs all cases, or those whose names contain the text on the command line. Accepts `--list`, `--exact` and
-/// `--test-threads`, and ignores the other options of Rust's test harness.
+/// Runs all cases, or those whose names contain the text on the command line. Accepts `--list`,
+/// `--exact` and `--test-threads`, and ignores the other options of Rust's test harness.
 ///
 /// Call this first in `main`: the program is started again for each node.
 pub fn main(adapter: &impl Adapter) -> ExitCode {
@@ -141,10 +145,12 @@ pub fn main(adapter: &impl Adapter) -> ExitCode {
                     run: Box::new(move || (case.run)(certificates)),
                 }
             };
-            let verdict = runner::run(&cases::CASES.iter().map(ready).collect::<Vec<_>>(), usize::MAX);
+            let verdict =
+                runner::run(&cases::CASES.iter().map(ready).collect::<Vec<_>>(), usize::MAX);
             if matches!(verdict, runner::Verdict::AllPass) {
                 runner::say(
-                    "These cases try no discovery, signal, lock or renewal: `conformance::duties` does.",
+                    "These cases try no discovery, signal, lock or renewal: `conformance::duties` \
+                     does.",
                 );
             }
             verdict.into()
@@ -173,8 +179,10 @@ mod tests {
             (include_str!("conformance/disk.rs"), include_str!("conformance/disk/cases.rs")),
             (include_str!("conformance/sockets.rs"), include_str!("conformance/sockets/cases.rs")),
         ] {
-            let names = cases.lines().filter_map(|line| line.strip_prefix("pub fn ")?.split('<').next());
-            let lost: Vec<&str> = names.filter(|name| !list.contains(&format!(" {name},\n"))).collect();
+            let names =
+                cases.lines().filter_map(|line| line.strip_prefix("pub fn ")?.split('<').next());
+            let lost: Vec<&str> =
+                names.filter(|name| !list.contains(&format!(" {name},\n"))).collect();
             assert!(lost.is_empty(), "no test is made of {lost:?}");
         }
     }

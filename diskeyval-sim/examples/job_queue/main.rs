@@ -1,5 +1,5 @@
-//! Shows how the simulator finds a bug in a program that uses the store, and finds nothing without the bug.
-//! The program is in `queue.rs`.
+//! Shows how the simulator finds a bug in a program that uses the store, and finds nothing without
+//! the bug. The program is in `queue.rs`.
 //!
 //! `cargo run --release -p diskeyval-sim --example job_queue`
 #![allow(clippy::print_stdout)]

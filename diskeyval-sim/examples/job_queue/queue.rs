@@ -1,15 +1,18 @@
-//! A job queue with leases: a worker on each node takes jobs, does them, and records that in the store.
+//! A job queue with leases: a worker on each node takes jobs, does them, and records that in the
+//! store.
 //!
-//! Each job is one key. It is absent at first, then `taken by n2`, then `done by n2`. A worker takes a job by
-//! a compare-and-set, whose revision is its **fencing token**: the worker owns the job as long as the key has
-//! this revision. If the worker crashes, another one takes the job after it has seen the same revision
-//! several times.
+//! Each job is one key. It is absent at first, then `taken by n2`, then `done by n2`. A worker
+//! takes a job by a compare-and-set, whose revision is its **fencing token**: the worker owns the
+//! job as long as the key has this revision. If the worker crashes, another one takes the job after
+//! it has seen the same revision several times.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use diskeyval_sim::observe::Violation;
-use diskeyval_sim::program::{Answer, Change, Event, Expect, Hands, Outcome, Program, Ticket, Versioned};
+use diskeyval_sim::program::{
+    Answer, Change, Event, Expect, Hands, Outcome, Program, Ticket, Versioned,
+};
 
 /// The number of jobs. A new one arrives every half second.
 const JOBS: u64 = 20;
@@ -18,19 +21,19 @@ const EVERY_NANOS: u64 = 500_000_000;
 /// How long a job takes.
 const WORK: Duration = Duration::from_millis(200);
 
-/// How often an idle worker checks a job, and how many times it has to see the same owner before it takes the
-/// job over. It counts checks and does not measure time, since clocks may jump.
+/// How often an idle worker checks a job, and how many times it has to see the same owner before it
+/// takes the job over. It counts checks and does not measure time, since clocks may jump.
 const LOOK: Duration = Duration::from_millis(50);
 const LOOKS: u32 = 10;
 
-/// How a worker records that a job is done. This is the only difference between the program with the bug and
-/// the correct one.
+/// How a worker records that a job is done. This is the only difference between the program with
+/// the bug and the correct one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Completion {
     /// By a plain set. This is the bug: another worker may own the job by now.
     Careless,
-    /// By a compare-and-set that expects the fencing token. It has no effect if another worker owns the job
-    /// by now.
+    /// By a compare-and-set that expects the fencing token. It has no effect if another worker owns
+    /// the job by now.
     Fenced,
 }
 
@@ -39,8 +42,8 @@ pub(crate) struct JobQueue {
     completion: Completion,
     /// The memory of each worker, which is lost when its node crashes.
     workers: BTreeMap<usize, Worker>,
-    /// The revision at which each job was first done, and its value then. This is outside the cluster, so it
-    /// survives crashes.
+    /// The revision at which each job was first done, and its value then. This is outside the
+    /// cluster, so it survives crashes.
     done: BTreeMap<String, (u64, String)>,
     /// The first violation that was found.
     wrong: Option<Violation>,
@@ -95,7 +98,13 @@ impl Program for JobQueue {
         }
     }
 
-    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
+    fn answered(
+        &mut self,
+        hands: &mut Hands<'_, '_>,
+        node: usize,
+        ticket: Ticket,
+        answer: &Answer,
+    ) {
         let Some(worker) = self.workers.get_mut(&node) else { return };
         if worker.asked != Some(ticket) {
             return;
@@ -103,9 +112,10 @@ impl Program for JobQueue {
         match (worker.doing, answer) {
             (Doing::Looking, Answer::Read(Ok(found))) => {
                 worker.take(hands, node, found.as_ref());
-                // A restarted node does not report its former changes again, so a job may be seen as done
-                // only by a read.
-                if let Some(found) = found.as_ref().filter(|found| found.value.starts_with(b"done")) {
+                // A restarted node does not report its former changes again, so a job may be seen
+                // as done only by a read.
+                if let Some(found) = found.as_ref().filter(|found| found.value.starts_with(b"done"))
+                {
                     let value = String::from_utf8_lossy(&found.value).into_owned();
                     self.done.entry(key(worker.job)).or_insert((found.revision, value));
                 }
@@ -115,20 +125,22 @@ impl Program for JobQueue {
                 hands.wake_node_in(node, WORK, TAG_WORKED);
                 worker.doing = Doing::Working(*revision);
             }
-            // The request was refused, another worker was faster, or the outcome is unknown: the next check
-            // shows that.
+            // The request was refused, another worker was faster, or the outcome is unknown: the
+            // next check shows that.
             _ => worker.doing = Doing::Nothing,
         }
     }
 
-    /// Every node reports every change in order, except for those from before its restart. A job that is done
-    /// must not change again, or it was done twice.
+    /// Every node reports every change in order, except for those from before its restart. A job
+    /// that is done must not change again, or it was done twice.
     fn event(&mut self, _: &mut Hands<'_, '_>, _: usize, event: &Event) {
         let Event::Change(Change { key, value: Some(value), revision }) = event else { return };
         let [job, now] = [key, value].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
         match self.done.get(&job) {
             Some((before, was)) if revision > before => {
-                let what = format!("{job} was {was} at revision {before}, and {now} at revision {revision}");
+                let what = format!(
+                    "{job} was {was} at revision {before}, and {now} at revision {revision}"
+                );
                 self.wrong.get_or_insert(Violation::new("DONE-ONCE", what));
             }
             None if now.starts_with("done") => drop(self.done.insert(job, (*revision, now))),
@@ -178,7 +190,8 @@ impl Worker {
                 Expect::Revision(found.revision)
             }
         };
-        self.asked = hands.compare_and_set(node, key(self.job), expect, format!("taken by n{}", node + 1));
+        self.asked =
+            hands.compare_and_set(node, key(self.job), expect, format!("taken by n{}", node + 1));
         self.doing = Doing::Taking;
     }
 

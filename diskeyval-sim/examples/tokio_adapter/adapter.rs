@@ -1,5 +1,5 @@
-//! Nodes and remote clients on tokio. One task takes the turns of the driver, and each connection is a task
-//! of its own.
+//! Nodes and remote clients on tokio. One task takes the turns of the driver, and each connection
+//! is a task of its own.
 
 use std::collections::HashMap;
 use std::io;
@@ -22,8 +22,8 @@ use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
 use tokio_rustls::rustls::server::Acceptor;
 use tokio_rustls::{LazyConfigAcceptor, TlsConnector, TlsStream};
 
-/// The most reports that wait for the driver. Each has one TLS record at most, so this bounds what peers can
-/// make a node hold.
+/// The most reports that wait for the driver. Each has one TLS record at most, so this bounds what
+/// peers can make a node hold.
 const MAX_REPORTS: usize = 256;
 
 /// The largest plaintext of a TLS record.
@@ -51,8 +51,10 @@ impl Adapter for Tokio {
         let waker = Waker::from(wakeup.clone());
         let start = move || -> Result<_, StartError> {
             let listener = listener.map_or_else(|| host::bind(&config), Ok)?;
-            let started = adapter::start(&listener, &mut config, Timers::new(), move || waker.wake_by_ref())?;
-            let listener = listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener));
+            let started =
+                adapter::start(&listener, &mut config, Timers::new(), move || waker.wake_by_ref())?;
+            let listener =
+                listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener));
             Ok((started, listener.map_err(|error| StartError::io("watch the listener", error))?))
         };
         let (started, listener) = spawn_blocking(start).await.expect("the start does not panic")?;
@@ -62,8 +64,13 @@ impl Adapter for Tokio {
     async fn client(config: ClientConfig) -> Result<(Client, Task), StartError> {
         let wakeup = Arc::new(Wakeup::default());
         let waker = Waker::from(wakeup.clone());
-        let start = move || adapter::start_client(&config, Timers::new(), move || waker.wake_by_ref());
-        Ok(with_sockets(spawn_blocking(start).await.expect("the start does not panic")?, None, wakeup))
+        let start =
+            move || adapter::start_client(&config, Timers::new(), move || waker.wake_by_ref());
+        Ok(with_sockets(
+            spawn_blocking(start).await.expect("the start does not panic")?,
+            None,
+            wakeup,
+        ))
     }
 
     fn spawn(driver: Task) -> Result<(), StartError> {
@@ -72,10 +79,20 @@ impl Adapter for Tokio {
     }
 }
 
-fn with_sockets<K>(started: Started, listener: Option<TcpListener>, wakeup: Arc<Wakeup>) -> (Store<K>, Task) {
+fn with_sockets<K>(
+    started: Started,
+    listener: Option<TcpListener>,
+    wakeup: Arc<Wakeup>,
+) -> (Store<K>, Task) {
     let (sender, reports) = mpsc::channel(MAX_REPORTS);
-    let sockets =
-        Sockets { listener, wakeup, sender, reports, tasks: JoinSet::new(), connections: HashMap::new() };
+    let sockets = Sockets {
+        listener,
+        wakeup,
+        sender,
+        reports,
+        tasks: JoinSet::new(),
+        connections: HashMap::new(),
+    };
     let (store, driver) = started.into_store();
     (store, Box::pin(drive(driver, sockets)))
 }
@@ -162,7 +179,8 @@ impl Io for Sockets {
 
     fn accept(&mut self) -> Option<io::Result<(std::net::TcpStream, SocketAddr)>> {
         let waker = Waker::from(self.wakeup.clone());
-        let Poll::Ready(accepted) = self.listener.as_ref()?.poll_accept(&mut Context::from_waker(&waker))
+        let Poll::Ready(accepted) =
+            self.listener.as_ref()?.poll_accept(&mut Context::from_waker(&waker))
         else {
             return None;
         };
@@ -239,15 +257,19 @@ impl Reporter {
 }
 
 /// Moves bytes in both directions, until both ends have closed.
-async fn run(stream: TlsStream<TcpStream>, queued: mpsc::UnboundedReceiver<Bytes>, reporter: &Reporter) {
+async fn run(
+    stream: TlsStream<TcpStream>,
+    queued: mpsc::UnboundedReceiver<Bytes>,
+    reporter: &Reporter,
+) {
     reporter.report(Report::secured(reporter.conn, stream.get_ref().1)).await;
     let (mut reader, mut writer) = tokio::io::split(stream);
     let end = {
         let mut reading = std::pin::pin!(read(&mut reader, reporter));
         tokio::select! {
             end = &mut reading => end,
-            // After a close or a failed write, the read finds the end, and the reason if the peer has sent
-            // one.
+            // After a close or a failed write, the read finds the end, and the reason if the peer
+            // has sent one.
             _ = write(&mut writer, queued, reporter) => reading.await,
         }
     };
@@ -260,7 +282,9 @@ async fn run(stream: TlsStream<TcpStream>, queued: mpsc::UnboundedReceiver<Bytes
 async fn read(mut reader: impl AsyncRead + Unpin, reporter: &Reporter) -> io::Result<()> {
     let mut buffer = vec![0; RECORD];
     while let count @ 1.. = reader.read(&mut buffer).await? {
-        reporter.report(Report::received(reporter.conn, Bytes::copy_from_slice(&buffer[..count]))).await;
+        reporter
+            .report(Report::received(reporter.conn, Bytes::copy_from_slice(&buffer[..count])))
+            .await;
     }
     Ok(())
 }
@@ -271,8 +295,8 @@ async fn write(
     reporter: &Reporter,
 ) -> io::Result<()> {
     while let Some(bytes) = queued.recv().await {
-        // Progress on a large message is reported, too. Otherwise the engine would take a slow link for a
-        // stalled one.
+        // Progress on a large message is reported, too. Otherwise the engine would take a slow link
+        // for a stalled one.
         for part in bytes.chunks(RECORD) {
             writer.write_all(part).await?;
             writer.flush().await?;
@@ -282,8 +306,8 @@ async fn write(
     writer.shutdown().await
 }
 
-/// Reads until the peer has closed. Unread bytes would reset the connection, and the peer could lose its last
-/// bytes.
+/// Reads until the peer has closed. Unread bytes would reset the connection, and the peer could
+/// lose its last bytes.
 async fn discard(mut socket: impl AsyncRead + Unpin) {
     let _ = tokio::io::copy(&mut socket, &mut tokio::io::sink()).await;
 }

@@ -1,5 +1,5 @@
-//! An adapter on plain tokio, which "Writing an adapter" in the book "Internals" explains. This program starts three
-//! nodes, writes with a remote client, and reads at a node.
+//! An adapter on plain tokio, which "Writing an adapter" in the book "Internals" explains. This
+//! program starts three nodes, writes with a remote client, and reads at a node.
 //!
 //! ```text
 //! cargo run -p diskeyval-sim --example tokio_adapter
@@ -23,12 +23,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let replicas = "127.0.0.1:8071,127.0.0.1:8072,127.0.0.1:8073";
     let mut nodes = Vec::new();
     for port in 8071..=8073 {
-        let config = Config::discover(replicas)?.listen("127.0.0.1", port).secret(SECRET).bootstrap();
+        let config =
+            Config::discover(replicas)?.listen("127.0.0.1", port).secret(SECRET).bootstrap();
         nodes.push(Node::start(config.allow(ClientAccess::to_write("web")?)).await?);
     }
     nodes[1].wait_serving(Duration::from_secs(60)).await?;
 
-    let client = Client::connect(ClientConfig::new("web")?.node("127.0.0.1", 8071)?.secret(SECRET)).await?;
+    let client =
+        Client::connect(ClientConfig::new("web")?.node("127.0.0.1", 8071)?.secret(SECRET)).await?;
     client.with_timeout(Duration::from_secs(60)).set("greeting", "hello").await?;
     println!("a node has read {:?}", nodes[1].get("greeting").await?);
 

@@ -18,25 +18,34 @@ HOUR = 3600
 def download_base(directory: Path, name: str, packages: str) -> None:
     """Makes the files of a base image from Debian's packages, once."""
     directory.mkdir(parents=True, exist_ok=True)
-    sources = [*Path("/etc/apt").glob("sources.list"), *Path("/etc/apt/sources.list.d").glob("debian.sources")]
+    sources = [
+        *Path("/etc/apt").glob("sources.list"),
+        *Path("/etc/apt/sources.list.d").glob("debian.sources"),
+    ]
     if not (directory / f"{name}.tar").exists():
-        sh(f"""
+        sh(
+            f"""
             cd {directory}
             mmdebstrap --variant=essential --include={packages} \
                 --setup-hook='cp /etc/apt/apt.conf.d/[0-9]* "$1/etc/apt/apt.conf.d/"' \
                 --customize-hook='rm "$1"/etc/apt/apt.conf.d/[1-9]*' bookworm new.tar {sources[-1]}
             mv new.tar {name}.tar
-        """, seconds=HOUR)
+        """,
+            seconds=HOUR,
+        )
 
 
 def download_crates(directory: Path) -> None:
     """Collects this machine's Rust, and the crates of Cargo.lock."""
-    sh(f"""
+    sh(
+        f"""
         cd {REPOSITORY}
         mkdir -p {directory}/crates/.cargo
         cargo vendor --locked --respect-source-config {directory}/crates/vendor
         ln -sfn "$(rustc --print sysroot)" {directory}/rust
-    """, seconds=HOUR)
+    """,
+        seconds=HOUR,
+    )
     (directory / "crates/.cargo/config.toml").write_text(
         'source.crates-io.replace-with = "vendor"\nsource.vendor.directory = "/vendor"\n'
     )
@@ -44,11 +53,14 @@ def download_crates(directory: Path) -> None:
 
 def import_compiler(directory: Path) -> None:
     jobs = os.environ.get("CARGO_BUILD_JOBS", "default")
-    sh(f"""
+    sh(
+        f"""
         cp {directory}/compiler.tar rust.tar
         tar -rf rust.tar -C {directory} rust/bin rust/lib -C {directory}/crates .cargo vendor
         docker import --change 'ENV PATH=/rust/bin:/usr/bin CARGO_HOME=/.cargo CARGO_BUILD_JOBS={jobs}' rust.tar local-rust
-    """, seconds=HOUR)
+    """,
+        seconds=HOUR,
+    )
 
 
 def skip_compiler(program: Path) -> str:
@@ -64,9 +76,14 @@ def main() -> None:
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     directory, released = (Path(argument).resolve() for argument in sys.argv[1:3])
-    wanted = [argument.partition("=") for argument in sys.argv[3:] or ("diskeyval", "released", "pause", "shop")]
+    wanted = [
+        argument.partition("=")
+        for argument in sys.argv[3:] or ("diskeyval", "released", "pause", "shop")
+    ]
     programs = {name: Path(path).resolve() if path else None for name, _, path in wanted}
-    compiles = any(name in ("diskeyval", "shop") and not program for name, program in programs.items())
+    compiles = any(
+        name in ("diskeyval", "shop") and not program for name, program in programs.items()
+    )
     if not is_inside():
         download_base(directory, "base", "libgcc-s1")
         download_base(directory, "compiler", "gcc,libc6-dev")

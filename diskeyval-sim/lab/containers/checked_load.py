@@ -26,13 +26,22 @@ def voters(status: Status) -> list[Status]:
 
 def settled(statuses: list[Status], count: int, accepted: set[str]) -> list[Status]:
     """Returns the statuses if these replicas, and no others, are one cluster of three voters with only `accepted` problems."""
-    if len(statuses) != count or len({(status["clusterId"], status["leader"]) for status in statuses}) != 1:
-        raise Failed([(status["clusterId"], status["leader"], status["standing"]) for status in statuses])
+    if (
+        len(statuses) != count
+        or len({(status["clusterId"], status["leader"]) for status in statuses}) != 1
+    ):
+        raise Failed(
+            [(status["clusterId"], status["leader"], status["standing"]) for status in statuses]
+        )
     running = {status["nodeId"] for status in statuses}
     for status in statuses:
         members = {member["nodeId"] for member in status["members"] if member["part"] != "stranger"}
-        is_whole = len(voters(status)) == 3 and len(members) == min(count, 10) and members <= running
-        problems = [problem for problem in status.get("problems", []) if problem["kind"] not in accepted]
+        is_whole = (
+            len(voters(status)) == 3 and len(members) == min(count, 10) and members <= running
+        )
+        problems = [
+            problem for problem in status.get("problems", []) if problem["kind"] not in accepted
+        ]
         if problems or not is_whole or not status["leader"]:
             raise Failed(status)
     return statuses
@@ -43,11 +52,14 @@ class Load(ABC):
 
     INTERVAL = 0.1
 
-    def __init__(self, statuses: Callable[[], list[Status]], replicas: Callable[[], list[Address]]) -> None:
+    def __init__(
+        self, statuses: Callable[[], list[Status]], replicas: Callable[[], list[Address]]
+    ) -> None:
         self.statuses, self.replicas = statuses, replicas
         self.numbers = itertools.count()
         self.acknowledged: list[int] = []
-        # On a busy machine, some member lags at most moments. The audit shows that each one catches up.
+        # On a busy machine, some member lags at most moments. The audit shows that each one catches
+        # up.
         self.accepted_problems = {"member_lags"}
 
     @abstractmethod
@@ -59,7 +71,10 @@ class Load(ABC):
         """Asserts that these replicas have all acknowledged writes. Returns `True`, or raises `Failed` to be repeated."""
 
     def settle(self, count: int = 3) -> list[Status]:
-        return until(f"{count} replicas are one healthy cluster", lambda: settled(self.statuses(), count, self.accepted_problems))
+        return until(
+            f"{count} replicas are one healthy cluster",
+            lambda: settled(self.statuses(), count, self.accepted_problems),
+        )
 
     def progress(self) -> None:
         goal = len(self.acknowledged) + 5
@@ -95,7 +110,9 @@ class Load(ABC):
         assert len(replicas) == count, replicas
         until("the audit ends", lambda: self.audit(replicas))
         pause = max(later - earlier for earlier, later in itertools.pairwise(times))
-        say(f"{name}: {len(times)} writes, none lost; longest pause {pause:.1f} s; errors: {dict(errors) or 'none'}")
+        say(
+            f"{name}: {len(times)} writes, none lost; longest pause {pause:.1f} s; errors: {dict(errors) or 'none'}"
+        )
         assert outage or pause < LONGEST_PAUSE, "the cluster should have kept serving"
 
 
@@ -120,7 +137,12 @@ class RedisLoad(Load):
     def call(self, address: Address, *command: str) -> Any:
         with socket.create_connection(address, timeout=2) as link, link.makefile("rb") as stream:
             for words in ("AUTH", self.password), command:
-                link.sendall((f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode())
+                link.sendall(
+                    (
+                        f"*{len(words)}\r\n"
+                        + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+                    ).encode()
+                )
                 answer = reply(stream)
             return answer
 
@@ -134,8 +156,12 @@ class RedisLoad(Load):
     def lacking(self, replica: Address, numbers: list[int]) -> list[int]:
         values = []
         for at in range(0, len(numbers), 100):
-            values += self.call(replica, "MGET", *(f"k{number}" for number in numbers[at : at + 100]))
-        return [number for number, value in zip(numbers, values, strict=True) if value != str(number)]
+            values += self.call(
+                replica, "MGET", *(f"k{number}" for number in numbers[at : at + 100])
+            )
+        return [
+            number for number, value in zip(numbers, values, strict=True) if value != str(number)
+        ]
 
     def audit(self, replicas: list[Address]) -> bool:
         for replica in replicas:
@@ -143,7 +169,9 @@ class RedisLoad(Load):
             assert not lost, f"{replica} has lost {len(lost)} of {len(self.acknowledged)} writes"
         return True
 
-    def backup_and_restore(self, back_up: Callable[[], object], restore: Callable[[], object]) -> None:
+    def backup_and_restore(
+        self, back_up: Callable[[], object], restore: Callable[[], object]
+    ) -> None:
         """Checks that a restore has the writes before its backup, and none of those after it."""
         with self.case("backup"):
             before = self.acknowledged.copy()
@@ -153,10 +181,14 @@ class RedisLoad(Load):
         restore()
         later, self.acknowledged = self.acknowledged[first_later:], before
         with self.case("after the restore"):
-            assert until("a replica answers", lambda: self.lacking(self.entrances[0], later)) == later
+            assert (
+                until("a replica answers", lambda: self.lacking(self.entrances[0], later)) == later
+            )
 
 
-def request(address: Address, method: str, path: str, body: str = "", session: str = "") -> tuple[int, str]:
+def request(
+    address: Address, method: str, path: str, body: str = "", session: str = ""
+) -> tuple[int, str]:
     with closing(http.client.HTTPConnection(*address, timeout=3)) as link:
         link.request(method, path, body, {"authorization": f"Bearer {session}"})
         answer = link.getresponse()

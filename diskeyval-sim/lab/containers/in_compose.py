@@ -42,7 +42,9 @@ def inspect(container: str) -> Status:
 
 
 def status(container: str) -> Status:
-    return json.loads(sh(f"docker exec {container} diskeyval ctl --data /data status")) | {"container": container}
+    return json.loads(sh(f"docker exec {container} diskeyval ctl --data /data status")) | {
+        "container": container
+    }
 
 
 def addresses() -> list[Address]:
@@ -52,7 +54,10 @@ def addresses() -> list[Address]:
 
 def connect(entrances: list[Address]) -> RedisLoad:
     load = RedisLoad(lambda: [status(container) for container in containers()], addresses)
-    load.password, load.entrances = sh(f"docker exec {containers()[0]} cat /certs/password"), entrances
+    load.password, load.entrances = (
+        sh(f"docker exec {containers()[0]} cat /certs/password"),
+        entrances,
+    )
     return load
 
 
@@ -63,7 +68,10 @@ def first_lines(block: Callable[[str], str] = manual) -> RedisLoad:
         assert load.call(PORTS[2], "GET", "greeting") == "hello"
         assert "NOAUTH" in sh("redis-cli -p 6381 get greeting")
         assert request(("127.0.0.1", 9101), "GET", "/")[0] == 200
-        assert sh("docker compose exec node1 stat -c %a /certs/secret /certs/password").split() == ["600", "600"]
+        assert sh("docker compose exec node1 stat -c %a /certs/secret /certs/password").split() == [
+            "600",
+            "600",
+        ]
     return load
 
 
@@ -86,7 +94,9 @@ def scale_to_12(load: RedisLoad) -> None:
         sh(task("Scale to 12"))
         load.settle(12)
         load.entrances = PORTS[2:]
-        sh("docker stop diskeyval-node1-1 diskeyval-node2-1; docker start diskeyval-node1-1 diskeyval-node2-1")
+        sh(
+            "docker stop diskeyval-node1-1 diskeyval-node2-1; docker start diskeyval-node1-1 diskeyval-node2-1"
+        )
         load.settle(12)
         load.entrances = PORTS
         wait_for_lasting_voters()
@@ -99,7 +109,9 @@ def restarts() -> None:
         with load.case(f"{name} and up", outage=True):
             sh(stop)
             assert not containers()
-            assert not sh("docker ps --all --quiet --filter exited=137"), "the grace period was too short"
+            assert not sh("docker ps --all --quiet --filter exited=137"), (
+                "the grace period was too short"
+            )
             sh(UP)
     scale_to_12(load)
     with load.case("scaling back to 3"):
@@ -132,10 +144,15 @@ def faults() -> None:
     with load.case("disconnected leader"):
         victim = leader(load)
         sh(f"docker network disconnect diskeyval_default {victim}")
-        until("Docker calls it unhealthy", lambda: inspect(victim)["State"]["Health"]["Status"] == "unhealthy")
+        until(
+            "Docker calls it unhealthy",
+            lambda: inspect(victim)["State"]["Health"]["Status"] == "unhealthy",
+        )
         load.progress()
         # Another container takes its address.
-        sh("docker run --detach --name other --network diskeyval_default --entrypoint sleep diskeyval infinity")
+        sh(
+            "docker run --detach --name other --network diskeyval_default --entrypoint sleep diskeyval infinity"
+        )
         sh(f"docker network connect --alias node diskeyval_default {victim}")
     load.audit(PORTS)
 
@@ -176,7 +193,8 @@ def loss() -> None:
     revision = int(load.call(PORTS[0], "REVISION", "greeting"))
     sh(manual("> backup.dkv"))
     sh(task("Delete all data"))
-    # Docker gives up after the start period of the health check, which is much longer than a bootstrap takes.
+    # Docker gives up after the start period of the health check, which is much longer than a
+    # bootstrap takes.
     assert "unhealthy" in fails(UP)
     for container in containers():
         assert status(container)["clusterId"] is None
@@ -214,16 +232,22 @@ def mixed() -> None:
     with load.case("upgrade beside 12 extra replicas", 15):
         sh(scale_to_15)
         load.settle(15)
-        sh("printf 'FROM diskeyval\nLABEL release=next' | DOCKER_BUILDKIT=0 docker build --tag diskeyval -")
+        sh(
+            "printf 'FROM diskeyval\nLABEL release=next' | DOCKER_BUILDKIT=0 docker build --tag diskeyval -"
+        )
         sh(manual("--no-deps"))
-        assert {inspect(container)["Image"] for container in containers("node")} == {inspect("diskeyval")["Id"]}
+        assert {inspect(container)["Image"] for container in containers("node")} == {
+            inspect("diskeyval")["Id"]
+        }
         wait_for_lasting_voters()
     with load.case("down with 18 MiB and slow links to the named volumes", outage=True):
         large = {f"large{number}": os.urandom(MIB // 8).hex() for number in range(72)}
         for key, value in large.items():
             until("a large write", partial(load.call, PORTS[0], "SET", key, value))
         for container in containers("node"):
-            link = socket.if_indextoname(int(sh(f"docker exec {container} cat /sys/class/net/eth0/iflink")))
+            link = socket.if_indextoname(
+                int(sh(f"docker exec {container} cat /sys/class/net/eth0/iflink"))
+            )
             sh(f"tc qdisc add dev {link} root tbf rate 10mbit burst 64kb latency 100ms")
         sh(task("Stop", 1))
         sh(UP)
@@ -232,7 +256,9 @@ def mixed() -> None:
     with load.case("kill of all extra replicas"):
         sh(task("Scale to 12").replace("extra=9", "extra=3"))
         load.settle(6)
-        sh("for node in node1 node2 node3; do docker compose up --detach --wait --no-deps --force-recreate $node; done")
+        sh(
+            "for node in node1 node2 node3; do docker compose up --detach --wait --no-deps --force-recreate $node; done"
+        )
         wait_for_lasting_voters()
         sh("docker compose kill extra")
 
@@ -243,7 +269,9 @@ def image() -> None:
     assert "'two words'" in fails("docker run --rm diskeyval 'two words'").split("\n", 1)[1]
     file = Path("options.json").resolve()
     discovery = {"names": ["127.0.0.1:8050"], "voters": 1}
-    file.write_text(json.dumps({"nodeId": "auto", "host": "127.0.0.1", "port": 8050, "discovery": discovery}))
+    file.write_text(
+        json.dumps({"nodeId": "auto", "host": "127.0.0.1", "port": 8050, "discovery": discovery})
+    )
     file.chmod(0o644)
     variables = "--env DISKEYVAL_DISCOVER=127.0.0.1:8050 --env DISKEYVAL_VOTERS=1"
     for name, options, directory in (
@@ -251,12 +279,22 @@ def image() -> None:
         ("another directory", f"{variables} --env DISKEYVAL_DATA=/data/other", "/data/other"),
         ("a mounted file", f"--volume {file}:/etc/diskeyval.json:ro", "/data"),
     ):
-        sh(f"docker create --name single --read-only --health-interval 1s --env DISKEYVAL_SECRET={secret} {options} diskeyval")
-        for started, command, answer in ("ok", "set greeting hello", "ok"), ("exists", "get greeting", "value hello"):
+        sh(
+            f"docker create --name single --read-only --health-interval 1s --env DISKEYVAL_SECRET={secret} {options} diskeyval"
+        )
+        for started, command, answer in (
+            ("ok", "set greeting hello", "ok"),
+            ("exists", "get greeting", "value hello"),
+        ):
             sh("docker start single")
             assert sh(f"docker exec single diskeyval ctl --data {directory} init") == started
-            until("Docker calls it healthy", lambda: inspect("single")["State"]["Health"]["Status"] == "healthy")
-            assert sh(f"docker exec single diskeyval ctl --data {directory} {command}").startswith(answer)
+            until(
+                "Docker calls it healthy",
+                lambda: inspect("single")["State"]["Health"]["Status"] == "healthy",
+            )
+            assert sh(f"docker exec single diskeyval ctl --data {directory} {command}").startswith(
+                answer
+            )
             sh("docker stop -t 60 single")
             assert inspect("single")["State"]["ExitCode"] == 0, "SIGTERM has not stopped the node"
         sh("docker rm --volumes single")
@@ -264,7 +302,9 @@ def image() -> None:
     for directory in "/volume", "/volume/n1":
         file.write_text(json.dumps({"discovery": discovery, "persistence": {"dir": directory}}))
         mounts = f"--volume {file}:/etc/diskeyval.json:ro --volume other:/volume"
-        refusal = fails(f"timeout 60 docker run --rm --env DISKEYVAL_SECRET={secret} {mounts} diskeyval")
+        refusal = fails(
+            f"timeout 60 docker run --rm --env DISKEYVAL_SECRET={secret} {mounts} diskeyval"
+        )
         assert "ended with 2" in refusal and "persistence.dir" in refusal, refusal
     say("a file that names another volume is refused")
 
@@ -283,7 +323,10 @@ def swarm() -> None:
     sh(f"IMAGE={inspect('diskeyval')['Id']}\n" + manual("docker service create"))
     load = RedisLoad(lambda: [status(name) for name in tasks()], gateway_addresses)
     former = {replica["nodeId"] for replica in load.settle()}
-    load.password, load.entrances = sh(f"docker exec {tasks()[0]} cat /run/secrets/diskeyval-password"), gateway_addresses()
+    load.password, load.entrances = (
+        sh(f"docker exec {tasks()[0]} cat /run/secrets/diskeyval-password"),
+        gateway_addresses(),
+    )
     with load.case("update in Swarm"):
         sh("docker service update --force diskeyval")
         assert {replica["nodeId"] for replica in load.settle()} == former
@@ -292,15 +335,23 @@ def swarm() -> None:
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (restarts, faults, data, loss, upgrades, mixed, image, swarm)}
+    parts = {
+        part.__name__: part
+        for part in (restarts, faults, data, loss, upgrades, mixed, image, swarm)
+    }
     if len(sys.argv) != 3 or sys.argv[2] not in parts:
         sys.exit(__doc__)
     directory = Path(sys.argv[1]).resolve()
     enter(directory / "logs" / sys.argv[2])
     start_docker()
-    sh(f"docker load --input {directory}/diskeyval.tar; docker load --input {directory}/released.tar")
-    start("containers", """docker events --filter event=start --format '{{.Actor.Attributes.name}} {{.Time}}' |
-        while read -r name time; do docker logs --follow --since $time $name &>> logs/$name.log & done""")
+    sh(
+        f"docker load --input {directory}/diskeyval.tar; docker load --input {directory}/released.tar"
+    )
+    start(
+        "containers",
+        """docker events --filter event=start --format '{{.Actor.Attributes.name}} {{.Time}}' |
+        while read -r name time; do docker logs --follow --since $time $name &>> logs/$name.log & done""",
+    )
     os.chdir("docs")
     parts[sys.argv[2]]()
     say("all is well")

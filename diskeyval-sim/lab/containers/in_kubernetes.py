@@ -87,15 +87,23 @@ def health(load: Load) -> str:
 
 
 def assert_one_machine(load: Load) -> None:
-    until("health names the machine", lambda: "all voters are on the machine m1" in health(load), 60)
+    until(
+        "health names the machine", lambda: "all voters are on the machine m1" in health(load), 60
+    )
 
 
 def assert_exported_ids(app: str, expected: list[str]) -> None:
     """Asserts that each pod has these cluster ids in its metrics."""
-    (port,) = (port["targetPort"] for port in get(f"service {app}-nodes")["spec"]["ports"] if port["name"] == "monitor")
+    (port,) = (
+        port["targetPort"]
+        for port in get(f"service {app}-nodes")["spec"]["ports"]
+        if port["name"] == "monitor"
+    )
     for address in addresses(app, port):
         _, metrics = until("a pod has metrics", partial(request, address, "GET", "/metrics"))
-        exported = re.findall(r'^diskeyval_cluster_info\{cluster_id="(.*)"\} 1$', metrics, re.MULTILINE)
+        exported = re.findall(
+            r'^diskeyval_cluster_info\{cluster_id="(.*)"\} 1$', metrics, re.MULTILINE
+        )
         assert exported == expected, f"{address} exports {exported}, not {expected}"
 
 
@@ -110,7 +118,9 @@ def drain(machine: str) -> str:
 def send(signal: str, name: str) -> None:
     pod = get(f"pod {name}")
     container = pod["status"]["containerStatuses"][0]["containerID"].split("/")[-1]
-    sh(f"ctr --address {pod['spec']['nodeName']}/containerd.sock --namespace k8s.io tasks kill --signal {signal} {container}")
+    sh(
+        f"ctr --address {pod['spec']['nodeName']}/containerd.sock --namespace k8s.io tasks kill --signal {signal} {container}"
+    )
 
 
 def lose(names: list[str]) -> None:
@@ -138,7 +148,9 @@ def statefulset(images: list[Path]) -> None:
         manifest.write_text(current)
         sh(task("Upgrade"))
         sh(ROLLED_OUT)
-        assert {pod["spec"]["containers"][0]["image"] for pod in pods("diskeyval")} == {"diskeyval:1"}
+        assert {pod["spec"]["containers"][0]["image"] for pod in pods("diskeyval")} == {
+            "diskeyval:1"
+        }
         assert_three_zones(load)
     # The second time, the pods find the volumes of replicas that were removed.
     for volumes in "new", "former":
@@ -184,7 +196,9 @@ def backups(images: list[Path]) -> None:
     def restore() -> None:
         *_, newest, recent = listed = sh(manual("ls /backups")).splitlines()
         assert recent == "recent.dkv" and "old.dkv" not in listed, listed
-        sh(f"kubectl cp diskeyval-backups:/backups/{newest} copy; kubectl cp copy diskeyval-backups:/backups/0-{newest}")
+        sh(
+            f"kubectl cp diskeyval-backups:/backups/{newest} copy; kubectl cp copy diskeyval-backups:/backups/0-{newest}"
+        )
         with load.case("an empty backup deletes nothing"):
             fails(f"BACKUP={recent}\n" + manual("restore.yaml"))
         sh(f"BACKUP=0-{newest}\n" + manual("restore.yaml"))
@@ -216,16 +230,22 @@ def deployment(images: list[Path]) -> None:
     with load.case("crash of the leader, and a backup"):
         victim = leader(load)
         send("KILL", victim["pod"])
-        sh(f"kubectl wait --timeout 3m --for 'jsonpath={{.status.containerStatuses[0].restartCount}}=1' pod/{victim['pod']}")
+        sh(
+            f"kubectl wait --timeout 3m --for 'jsonpath={{.status.containerStatuses[0].restartCount}}=1' pod/{victim['pod']}"
+        )
         assert victim["nodeId"] in {status["nodeId"] for status in load.settle()}
         sh("""kubectl exec deployment/shop -- diskeyval ctl --data /data backup - |
             kubectl exec -i deployment/shop -- diskeyval backup verify -""")
-        assert "seat/0" in sh("kubectl exec deployment/shop -- diskeyval ctl --data /data export '' --local")
+        assert "seat/0" in sh(
+            "kubectl exec deployment/shop -- diskeyval ctl --data /data export '' --local"
+        )
     with load.case("loss of the leader with its disk"):
         lose([leader(load)["pod"]])
         sh("kubectl rollout status deployment shop")
     with load.case("rollback to the revision that has founded the cluster"):
-        sh("kubectl rollout undo deployment shop --to-revision 1; kubectl rollout status deployment shop")
+        sh(
+            "kubectl rollout undo deployment shop --to-revision 1; kubectl rollout status deployment shop"
+        )
     lose_all_pods(load)
 
 
@@ -234,7 +254,10 @@ def assert_majority_on_machine_is_reported(load: Load) -> None:
     machines = [status["machine"] for status in load.settle()]
     assert len(set(machines)) == 2, machines
     report = f"the machine {max(machines, key=machines.count)} has 2 of 3 voters"
-    until(f"all replicas say that {report}", lambda: all(report in status["health"] for status in load.settle()))
+    until(
+        f"all replicas say that {report}",
+        lambda: all(report in status["health"] for status in load.settle()),
+    )
 
 
 def scaling(images: list[Path]) -> None:
@@ -243,14 +266,19 @@ def scaling(images: list[Path]) -> None:
     with load.case("scaling to 12", 12):
         scale("deployment", "shop", 12)
         assert_three_zones(load, 12)
-    # Kubernetes does not look at zones when it scales down, and the drain leaves two machines in two zones.
+    # Kubernetes does not look at zones when it scales down, and the drain leaves two machines in
+    # two zones.
     load.accepted_problems |= {"majority_in_zone", "majority_on_machine"}
     with load.case("scaling back to 3"):
         for status in load.settle(12):
             if status["standing"]["is"] == "member":
-                sh(f"kubectl annotate pod {status['pod']} controller.kubernetes.io/pod-deletion-cost=-1")
+                sh(
+                    f"kubectl annotate pod {status['pod']} controller.kubernetes.io/pod-deletion-cost=-1"
+                )
         scale("deployment", "shop", 3)
-        say(f"the voters went first; the pods are on {[pod['spec']['nodeName'] for pod in pods('shop')]}")
+        say(
+            f"the voters went first; the pods are on {[pod['spec']['nodeName'] for pod in pods('shop')]}"
+        )
     with load.case("eviction of the leader"):
         sh(drain(leader(load)["machine"]))
     assert_majority_on_machine_is_reported(load)
@@ -272,7 +300,9 @@ def machines(images: list[Path]) -> None:
     with load.case("loss of the pods on the machine of the leader"):
         machine = leader(load)["machine"]
         sh(f"kubectl cordon {machine}")
-        lose([pod["metadata"]["name"] for pod in pods("shop") if pod["spec"]["nodeName"] == machine])
+        lose(
+            [pod["metadata"]["name"] for pod in pods("shop") if pod["spec"]["nodeName"] == machine]
+        )
     assert_majority_on_machine_is_reported(load)
     sh("""
         sed -i '/^  replicas:/d' docs/deploy/shop.yaml

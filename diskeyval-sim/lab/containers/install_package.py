@@ -41,14 +41,20 @@ def check(container: str, dist: Path) -> None:
         """Runs commands of a unit as its user. systemd itself would need a privileged container."""
         text = inside(f"cat $(find /etc/systemd /lib/systemd -name {unit}@.service)")
         text = text.replace("%i", "n1").replace("%%", "%").replace("$$", "$")
-        (user,), (state,), commands = (re.findall(f"(?m)^{one}=(.*)", text) for one in ("User", "StateDirectory", key))
+        (user,), (state,), commands = (
+            re.findall(f"(?m)^{one}=(.*)", text) for one in ("User", "StateDirectory", key)
+        )
         assert commands, f"{unit} has no {key}"
         inside(f"install -d -o {user} -m 700 /var/lib/{state}")
         for command in commands:
             inside(command, f"--user {user} {options}")
 
-    sh(f"docker run --detach --name {container} --network none --volume {dist}:/dist:ro base sleep infinity")
-    inside(f"(cd /dist; sha256sum --check SHA256SUMS){INSTALLATIONS[container]}complete -p diskeyval")
+    sh(
+        f"docker run --detach --name {container} --network none --volume {dist}:/dist:ro base sleep infinity"
+    )
+    inside(
+        f"(cd /dist; sha256sum --check SHA256SUMS){INSTALLATIONS[container]}complete -p diskeyval"
+    )
     say(inside("diskeyval demo", "--user nobody"))
 
     inside(f"""
@@ -82,7 +88,9 @@ def main() -> None:
         download_base(directory, "systemd", "systemd,passwd")
     enter(directory / "logs/package")
     start_docker()
-    sh(f"docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' {directory}/systemd.tar base")
+    sh(
+        f"docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' {directory}/systemd.tar base"
+    )
     for container in INSTALLATIONS:
         check(container, dist)
 

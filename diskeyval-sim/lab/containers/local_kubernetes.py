@@ -43,18 +43,27 @@ def start_control_plane() -> None:
     """)
     start("etcd", "exec etcd --data-dir /run/etcd")
     # The estimate of list costs needs a newer etcd than 3.4.16.
-    start("apiserver", f"""exec kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address {ROUTER} \
+    start(
+        "apiserver",
+        f"""exec kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address {ROUTER} \
         --tls-cert-file api.pem --tls-private-key-file key.pem --token-auth-file tokens --authorization-mode RBAC \
         --service-account-issuer https://{ROUTER} --service-account-key-file key.pem --service-account-signing-key-file key.pem \
         --service-cluster-ip-range {SERVICES} --kubelet-preferred-address-types InternalIP \
-        --feature-gates PodTopologyLabelsAdmission=true,SizeBasedListCostEstimate=false""")
+        --feature-gates PodTopologyLabelsAdmission=true,SizeBasedListCostEstimate=false""",
+    )
     until("the API server is ready", lambda: sh("kubectl get --raw /readyz"))
     common = "--kubeconfig .kube/config --leader-elect=false --secure-port 0"
-    start("controllers", f"exec kube-controller-manager {common} --flex-volume-plugin-dir /run/plugins")
+    start(
+        "controllers",
+        f"exec kube-controller-manager {common} --flex-volume-plugin-dir /run/plugins",
+    )
     start("scheduler", f"exec kube-scheduler {common}")
     # These limits of conntrack are those of the whole kernel, so they stay as they are.
-    start("proxy", f"""exec kube-proxy --kubeconfig .kube/config --hostname-override m1 --bind-address {ROUTER} \
-        --oom-score-adj 0 --conntrack-max-per-core 0""")
+    start(
+        "proxy",
+        f"""exec kube-proxy --kubeconfig .kube/config --hostname-override m1 --bind-address {ROUTER} \
+        --oom-score-adj 0 --conntrack-max-per-core 0""",
+    )
     Path("Corefile").write_text(f""".:53 {{
         bind {ROUTER}
         kubernetes cluster.local {{
@@ -64,21 +73,34 @@ def start_control_plane() -> None:
         cache 30
     }}""")
     start("coredns", "exec coredns")
-    create({
-        "apiVersion": "storage.k8s.io/v1",
-        "kind": "StorageClass",
-        "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
-        "provisioner": "kubernetes.io/no-provisioner",
-        "volumeBindingMode": "WaitForFirstConsumer",
-    })
+    create(
+        {
+            "apiVersion": "storage.k8s.io/v1",
+            "kind": "StorageClass",
+            "metadata": {
+                "name": "local",
+                "annotations": {"storageclass.kubernetes.io/is-default-class": "true"},
+            },
+            "provisioner": "kubernetes.io/no-provisioner",
+            "volumeBindingMode": "WaitForFirstConsumer",
+        }
+    )
     until("the controllers run", lambda: get("serviceaccount default"))
     sh("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
 
 
 def configure(home: Path, number: int) -> None:
     (home / "cni").mkdir(parents=True)
-    addresses = {"type": "host-local", "subnet": f"10.20.{number}.0/24", "routes": [{"dst": "10.0.0.0/11"}]}
-    network = {"cniVersion": "0.4.0", "name": home.name, "plugins": [{"type": "ptp", "ipam": addresses}]}
+    addresses = {
+        "type": "host-local",
+        "subnet": f"10.20.{number}.0/24",
+        "routes": [{"dst": "10.0.0.0/11"}],
+    }
+    network = {
+        "cniVersion": "0.4.0",
+        "name": home.name,
+        "plugins": [{"type": "ptp", "ipam": addresses}],
+    }
     (home / "cni/pods.conflist").write_text(json.dumps(network))
     (home / "containerd.toml").write_text(f"""
         version = 2
@@ -90,22 +112,26 @@ def configure(home: Path, number: int) -> None:
         cni.bin_dir = "{program("cnitool").parents[1]}/lib/cni"
         cni.conf_dir = "{home}/cni"
     """)
-    (home / "kubelet.json").write_text(json.dumps({
-        "apiVersion": "kubelet.config.k8s.io/v1beta1",
-        "kind": "KubeletConfiguration",
-        "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
-        "authorization": {"mode": "AlwaysAllow"},
-        "containerRuntimeEndpoint": f"unix://{home}/containerd.sock",
-        "cgroupRoot": cgroup(home.name),
-        "clusterDNS": [ROUTER],
-        "clusterDomain": "cluster.local",
-        "podLogsDir": f"{(scratch() / 'logs').resolve()}/{home.name}",
-        "volumePluginDir": "/run/plugins",
-        "failSwapOn": False,
-        "oomScoreAdj": 0,
-        "evictionHard": {"nodefs.available": "100Mi"},
-        "imageGCHighThresholdPercent": 100,
-    }))
+    (home / "kubelet.json").write_text(
+        json.dumps(
+            {
+                "apiVersion": "kubelet.config.k8s.io/v1beta1",
+                "kind": "KubeletConfiguration",
+                "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
+                "authorization": {"mode": "AlwaysAllow"},
+                "containerRuntimeEndpoint": f"unix://{home}/containerd.sock",
+                "cgroupRoot": cgroup(home.name),
+                "clusterDNS": [ROUTER],
+                "clusterDomain": "cluster.local",
+                "podLogsDir": f"{(scratch() / 'logs').resolve()}/{home.name}",
+                "volumePluginDir": "/run/plugins",
+                "failSwapOn": False,
+                "oomScoreAdj": 0,
+                "evictionHard": {"nodefs.available": "100Mi"},
+                "imageGCHighThresholdPercent": 100,
+            }
+        )
+    )
 
 
 def volume(directory: Path, machine: str) -> dict[str, Any]:

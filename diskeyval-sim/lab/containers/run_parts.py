@@ -14,7 +14,8 @@ from pathlib import Path
 
 from sandbox import say
 
-# The longest parts come first, and the two kinds alternate, since a Kubernetes cluster takes more processor time.
+# The longest parts come first, and the two kinds alternate, since a Kubernetes cluster takes more
+# processor time.
 SCRIPTS = {
     "statefulset": "in_kubernetes.py",
     "restarts": "in_compose.py",
@@ -48,7 +49,9 @@ def main() -> None:
     with ThreadPoolExecutor(int(os.environ.get("CONTAINER_JOBS", "5"))) as pool:
         results = list(pool.map(partial(passes, Path(sys.argv[1])), parts))
     if failed := [part for part, passed in zip(parts, results, strict=True) if not passed]:
-        sys.exit(f"some parts have failed; to repeat them: python3 {sys.argv[0]} {sys.argv[1]} {' '.join(failed)}")
+        sys.exit(
+            f"some parts have failed; to repeat them: python3 {sys.argv[0]} {sys.argv[1]} {' '.join(failed)}"
+        )
 
 
 if __name__ == "__main__":

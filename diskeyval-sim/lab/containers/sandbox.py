@@ -20,7 +20,9 @@ T = TypeVar("T")
 REPOSITORY = Path(__file__).resolve().parents[3]
 PAGE = (REPOSITORY / "docs/src/deployment.md").read_text()
 # The commit of the last release.
-(RELEASED,) = re.findall(r"^last_release=(\w+)$", (REPOSITORY / ".ci/release").read_text(), re.MULTILINE)
+(RELEASED,) = re.findall(
+    r"^last_release=(\w+)$", (REPOSITORY / ".ci/release").read_text(), re.MULTILINE
+)
 BEGAN = time.monotonic()
 INSIDE = "SANDBOX_DIRECTORY"
 
@@ -38,9 +40,13 @@ def say(text: str) -> None:
 def sh(script: str, stdin: str = "", seconds: float = 300) -> str:
     """Runs a script up to its first error, and returns its output."""
     command = ["bash", "-e", "-o", "pipefail", "-c", script]
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=seconds, check=False)
+    done = subprocess.run(
+        command, input=stdin, capture_output=True, text=True, timeout=seconds, check=False
+    )
     if done.returncode:
-        raise Failed(f"`{script}` has ended with {done.returncode}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}")
+        raise Failed(
+            f"`{script}` has ended with {done.returncode}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
+        )
     return done.stdout.strip()
 
 
@@ -93,7 +99,9 @@ def released_manual(text: str) -> str:
 
 
 def program(name: str) -> Path:
-    return Path(shutil.which(name) or sys.exit(f"{name} is missing: see README.md beside this script"))
+    return Path(
+        shutil.which(name) or sys.exit(f"{name} is missing: see README.md beside this script")
+    )
 
 
 def scratch() -> Path:
@@ -115,7 +123,8 @@ def cgroup(name: str) -> str:
     for hierarchy in hierarchies():
         parent = hierarchy / scratch().name
         (parent / name).mkdir(parents=True)
-        # `nice` has no effect between cgroups. All containers together get the weight of four processes.
+        # `nice` has no effect between cgroups. All containers together get the weight of four
+        # processes.
         if (shares := parent / "cpu.shares").exists():
             shares.write_text(str(round(4096 / 1.25 ** os.nice(0))))
     return f"/{scratch().name}/{name}"
@@ -149,7 +158,9 @@ def enter(logs: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="diskeyval-") as directory:
         Path(directory, "logs").symlink_to(logs)
         # No variable or file of the user may name a real engine or cluster.
-        environment = {name: os.environ[name] for name in ("PATH", "CARGO_BUILD_JOBS") if name in os.environ}
+        environment = {
+            name: os.environ[name] for name in ("PATH", "CARGO_BUILD_JOBS") if name in os.environ
+        }
         environment |= {INSIDE: directory, "HOME": directory}
         unshare = ["unshare", "--net", "--uts", "--pid", "--mount-proc", "--kill-child"]
         # The shell is process 1, and reaps orphans.
@@ -173,6 +184,9 @@ def start_docker() -> None:
     plugins = scratch() / ".docker/cli-plugins"
     plugins.mkdir(parents=True)
     (plugins / "docker-compose").symlink_to(program("docker-compose"))
-    start("dockerd", f"""exec {program("dockerd")} --data-root {scratch()}/docker --dns 127.0.0.1 \
-        --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent {cgroup("docker")}""")
+    start(
+        "dockerd",
+        f"""exec {program("dockerd")} --data-root {scratch()}/docker --dns 127.0.0.1 \
+        --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent {cgroup("docker")}""",
+    )
     until("Docker answers", lambda: sh("docker info"))

@@ -27,7 +27,14 @@ JOB = "shop"
 SCRAPES_A_MINUTE = 4
 
 # A busy machine must not cause elections. It may cause true reports of a slow disk or processor.
-PATIENT = ["--election-timeout-ms", "2000", "--proposal-timeout-ms", "8000", "--rpc-timeout-ms", "8000"]
+PATIENT = [
+    "--election-timeout-ms",
+    "2000",
+    "--proposal-timeout-ms",
+    "8000",
+    "--rpc-timeout-ms",
+    "8000",
+]
 OF_A_BUSY_MACHINE = re.compile("the disk is slow|an fsync takes|too little CPU")
 
 
@@ -45,7 +52,9 @@ class Scrapes:
             samples = re.findall(r"^(\w+)(?:\{(.*)\})? (\S+)$", page, re.MULTILINE)
             used = [sample for sample in samples if sample[0] in rules]
             for name, labels, value in [*used, ("up", "", str(int(bool(page))))]:
-                values = self.series.setdefault(f'{name}{{job="{JOB}",instance="r{node}",{labels}}}', {})
+                values = self.series.setdefault(
+                    f'{name}{{job="{JOB}",instance="r{node}",{labels}}}', {}
+                )
                 values.update(dict.fromkeys(range(self.count, self.count + times), value))
         self.count += times
 
@@ -62,18 +71,34 @@ class Scrapes:
         """Checks for each query which alerts it returns after the last scrape."""
 
         def text(values: dict[int, str]) -> str:
-            return " ".join(values.get(at, "stale" if at - 1 in values else "_") for at in range(self.count))
+            return " ".join(
+                values.get(at, "stale" if at - 1 in values else "_") for at in range(self.count)
+            )
 
         def case(query: str, alerts: list[str]) -> dict[str, object]:
-            samples = [{"labels": f'{{alertname="Diskeyval{alert}"}}', "value": 1} for alert in alerts]
+            samples = [
+                {"labels": f'{{alertname="Diskeyval{alert}"}}', "value": 1} for alert in alerts
+            ]
             end = f"{60 // SCRAPES_A_MINUTE * (self.count - 1)}s"
-            return {"expr": f"group by (alertname) ({query})", "eval_time": end, "exp_samples": samples}
+            return {
+                "expr": f"group by (alertname) ({query})",
+                "eval_time": end,
+                "exp_samples": samples,
+            }
 
         series = [{"series": name, "values": text(values)} for name, values in self.series.items()]
-        test = {"interval": "15s", "input_series": series, "promql_expr_test": [case(*it) for it in expectations]}
+        test = {
+            "interval": "15s",
+            "input_series": series,
+            "promql_expr_test": [case(*it) for it in expectations],
+        }
         file = self.cluster.directory / "test.json"
-        file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "15s", "tests": [test]}))
-        done = subprocess.run(["promtool", "test", "rules", file], capture_output=True, text=True, check=False)
+        file.write_text(
+            json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "15s", "tests": [test]})
+        )
+        done = subprocess.run(
+            ["promtool", "test", "rules", file], capture_output=True, text=True, check=False
+        )
         if done.returncode:
             sys.exit(done.stdout + done.stderr)
 
@@ -91,7 +116,12 @@ def ever(query: str) -> str:
 
 def work(cluster: Cluster, node: int) -> None:
     """Writes keys with TTLs, takes a lock, and checks every port as a load balancer does."""
-    cluster.ctl(node, lines="".join(f"setex 2 key-{number} {'v' * 1000}\nget key-{number}\n" for number in range(50)))
+    cluster.ctl(
+        node,
+        lines="".join(
+            f"setex 2 key-{number} {'v' * 1000}\nget key-{number}\n" for number in range(50)
+        ),
+    )
     cluster.ctl(node, "lock", "job", "10", "true")
     cluster.run(*cluster.client(node), "set", "remote", "1")
     for other in cluster.nodes:
@@ -139,8 +169,16 @@ STEPS_OF_A_LIFE = 23
 
 def expect_no_warning(cluster: Cluster, ignored: re.Pattern[str] | None) -> None:
     cluster.settle()
-    lines = [line for log in cluster.directory.glob("node-*.log") for line in log.read_text().splitlines()]
-    warnings = [line for line in lines if re.search("WARN|ERROR", line) and not (ignored and ignored.search(line))]
+    lines = [
+        line
+        for log in cluster.directory.glob("node-*.log")
+        for line in log.read_text().splitlines()
+    ]
+    warnings = [
+        line
+        for line in lines
+        if re.search("WARN|ERROR", line) and not (ignored and ignored.search(line))
+    ]
     if warnings or not lines:
         sys.exit("a normal life has logged warnings, or nothing:\n" + "\n".join(warnings))
 
@@ -166,12 +204,15 @@ def real_life(cluster: Cluster, released: str) -> None:
         "scrape_configs": [{"job_name": JOB, "static_configs": targets}],
     }
     (cluster.directory / "prometheus.yml").write_text(json.dumps(config))
-    # The default storage may hold the cluster of an earlier run, and a new cluster id raises an alert.
+    # The default storage may hold the cluster of an earlier run, and a new cluster id raises an
+    # alert.
     arguments = f"--config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address=127.0.0.1:{port}"
     cluster.start("prometheus", *arguments.split())
 
     def query(text: str) -> list[dict[str, object]]:
-        return json.loads(fetch(port, "/api/v1/query?" + urllib.parse.urlencode({"query": text})))["data"]["result"]
+        return json.loads(fetch(port, "/api/v1/query?" + urllib.parse.urlencode({"query": text})))[
+            "data"
+        ]["result"]
 
     began, rounds = time.monotonic(), itertools.count()
     for step, _ in enumerate(normal_life(cluster, released), 1):
@@ -179,13 +220,17 @@ def real_life(cluster: Cluster, released: str) -> None:
             work(cluster, next(rounds) % 3)
             time.sleep(0.5)
     groups = json.loads(fetch(port, "/api/v1/rules"))["data"]["groups"]
-    evaluated = [rule["name"] for group in groups for rule in group["rules"] if rule["health"] == "ok"]
+    evaluated = [
+        rule["name"] for group in groups for rule in group["rules"] if rule["health"] == "ok"
+    ]
     if len(evaluated) != len(shipped_alerts()) or len(query("diskeyval_admitted == 1")) != 4:
         sys.exit(f"Prometheus does not see all nodes, or evaluates only {evaluated}")
     if fired := query(ever('ALERTS{alertstate="firing"}')):
         sys.exit(f"a normal life has fired {fired}")
     expect_no_warning(cluster, None)
-    print(f"{next(rounds)} rounds of work in {time.monotonic() - began:.0f} s: no alert, and no warning")
+    print(
+        f"{next(rounds)} rounds of work in {time.monotonic() - began:.0f} s: no alert, and no warning"
+    )
 
 
 # ---- Troubles. Each function causes one and ends it.
@@ -246,7 +291,9 @@ def four_leaders_are_killed(cluster: Cluster, scrapes: Scrapes) -> None:
 
 
 def the_quota_is_full(cluster: Cluster, scrapes: Scrapes) -> None:
-    cluster.ctl(0, lines="".join(f"set full/{number} {'v' * 1000}\n" for number in range(300)), check=False)
+    cluster.ctl(
+        0, lines="".join(f"set full/{number} {'v' * 1000}\n" for number in range(300)), check=False
+    )
     cluster.wait_for(0, 'problems{kind="quota_full"}', 1)
     scrapes.minutes(1)
     cluster.ctl(0, "delete", "--prefix", "full/")
@@ -291,7 +338,9 @@ def the_directory_is_removed(cluster: Cluster, scrapes: Scrapes) -> None:
     data.mkdir(0o700)
 
 
-def keep_refusing(cluster: Cluster, scrapes: Scrapes, counter: str, cause: Callable[[], object]) -> None:
+def keep_refusing(
+    cluster: Cluster, scrapes: Scrapes, counter: str, cause: Callable[[], object]
+) -> None:
     def refuse() -> None:
         before = cluster.value(2, counter) or 0
         cause()
@@ -303,14 +352,18 @@ def keep_refusing(cluster: Cluster, scrapes: Scrapes, counter: str, cause: Calla
 def a_client_has_a_wrong_secret(cluster: Cluster, scrapes: Scrapes) -> None:
     cluster.run(cluster.program, "secret", "wrong")
     call = [*cluster.client(2, "wrong"), "--timeout-ms", "300", "get", "k"]
-    keep_refusing(cluster, scrapes, "handshakes_refused_total", lambda: cluster.run(*call, check=False))
+    keep_refusing(
+        cluster, scrapes, "handshakes_refused_total", lambda: cluster.run(*call, check=False)
+    )
 
 
 def there_are_too_many_clients(cluster: Cluster, scrapes: Scrapes) -> None:
     watcher = cluster.start(*cluster.client(2), "watch", "k")
     cluster.wait_for(2, 'connections{kind="client"}', 1)
     call = [*cluster.client(2), "--timeout-ms", "300", "get", "k"]
-    keep_refusing(cluster, scrapes, "connections_turned_away_total", lambda: cluster.run(*call, check=False))
+    keep_refusing(
+        cluster, scrapes, "connections_turned_away_total", lambda: cluster.run(*call, check=False)
+    )
     watcher.kill()
 
 
@@ -386,10 +439,16 @@ def expiring_client(cluster: Cluster) -> set[str]:
     (cluster.directory / "certs/extensions").write_text(extensions)
     scrapes = Scrapes(cluster, range(1))
     for days in (5, 100):
-        issue = "openssl req -new -key client-web-key.pem -subj /CN=web | openssl x509 -req -CA ca.pem"
+        issue = (
+            "openssl req -new -key client-web-key.pem -subj /CN=web | openssl x509 -req -CA ca.pem"
+        )
         issue += f" -CAkey ca-key.pem -days {days} -extfile extensions -out client-web.pem"
-        subprocess.run(issue, shell=True, cwd=cluster.directory / "certs", check=True, capture_output=True)
-        client = cluster.start(cluster.program, "client", "--connect", listen, "--certs", "certs", "watch", "k")
+        subprocess.run(
+            issue, shell=True, cwd=cluster.directory / "certs", check=True, capture_output=True
+        )
+        client = cluster.start(
+            cluster.program, "client", "--connect", listen, "--certs", "certs", "watch", "k"
+        )
         cluster.wait_for(0, 'connections{kind="client"}', 1)
         scrapes.minutes(1)
         client.kill()
@@ -423,7 +482,9 @@ def main(released: str, diskeyval: str, has_prometheus: bool) -> None:
     with Cluster(diskeyval) as cluster:
         raised |= expiring_client(cluster)
     if untested := shipped_alerts() - raised - raised_by_rule_tests():
-        sys.exit(f"no test raises {sorted(untested)}: add a trouble here, or a case to {RULE_TESTS.name}")
+        sys.exit(
+            f"no test raises {sorted(untested)}: add a trouble here, or a case to {RULE_TESTS.name}"
+        )
 
 
 if __name__ == "__main__":

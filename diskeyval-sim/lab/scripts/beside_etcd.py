@@ -58,7 +58,8 @@ def failover_of_etcd(fault: signal.Signals) -> float:
         while not (status := ask_etcd(1, "maintenance/status")):
             wait_for_a_write([1])
         is_leader = [
-            (ask_etcd(member, "maintenance/status") or {}).get("header", {}).get("member_id") == status["leader"]
+            (ask_etcd(member, "maintenance/status") or {}).get("header", {}).get("member_id")
+            == status["leader"]
             for member in MEMBERS
         ]
         leader = is_leader.index(True)
@@ -97,7 +98,9 @@ def used(processes: list[Process]) -> tuple[float, int, float]:
     def field(status: Path, name: str) -> int:
         return int(status.read_text().split(f"\n{name}:")[1].split()[0])
 
-    threads = [thread for process in processes for thread in Path(f"/proc/{process.pid}/task").iterdir()]
+    threads = [
+        thread for process in processes for thread in Path(f"/proc/{process.pid}/task").iterdir()
+    ]
     return (
         sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9,
         sum(field(thread / "status", "voluntary_ctxt_switches") for thread in threads),
@@ -111,13 +114,22 @@ def show_idle(name: str, processes: list[Process]) -> None:
     time.sleep(IDLE_SECONDS)
     after = used(processes)
     seconds, wake_ups = ((after[at] - before[at]) / IDLE_SECONDS for at in (0, 1))
-    print(f"{name}, idle: {seconds * 60:.2f} processor seconds a minute, {wake_ups:.0f} wake-ups a second, {after[2]:.0f} MiB")
+    print(
+        f"{name}, idle: {seconds * 60:.2f} processor seconds a minute, {wake_ups:.0f} wake-ups a second, {after[2]:.0f} MiB"
+    )
 
 
 def main(program: str) -> None:
-    report = subprocess.run([program, "failover", "--rounds", "20", "--json"], capture_output=True, text=True, check=True)
+    report = subprocess.run(
+        [program, "failover", "--rounds", "20", "--json"],
+        capture_output=True,
+        text=True,
+        check=True,
+    )
     ours = json.loads(report.stdout.splitlines()[-1])
-    print(f"diskeyval, crash: median {ours['median_ms']:.0f} ms, worst {ours['worst_ms']:.0f} ms of 20")
+    print(
+        f"diskeyval, crash: median {ours['median_ms']:.0f} ms, worst {ours['worst_ms']:.0f} ms of 20"
+    )
     show_pauses("etcd, crash", lambda: failover_of_etcd(signal.SIGKILL))
     show_pauses("diskeyval, lost machine", lambda: lost_machine_of_diskeyval(program))
     show_pauses("etcd, lost machine", lambda: failover_of_etcd(signal.SIGSTOP))

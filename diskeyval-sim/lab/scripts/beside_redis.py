@@ -16,8 +16,13 @@ def redis(launcher: Launcher, *options: object, is_ready: str = "loading:0") -> 
     """Starts a server, and returns its port once its `INFO` has this text."""
     [port] = free_ports(1)
     (launcher.directory / str(port)).mkdir()
-    launcher.start("redis-server", "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", port, *options)
-    until(f"Redis says {is_ready}", lambda: is_ready in launcher.run("redis-cli", "-p", port, "info", check=False))
+    launcher.start(
+        "redis-server", "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", port, *options
+    )
+    until(
+        f"Redis says {is_ready}",
+        lambda: is_ready in launcher.run("redis-cli", "-p", port, "info", check=False),
+    )
     return port
 
 
@@ -31,16 +36,24 @@ def diskeyval(launcher: Launcher, program: str, *options: object) -> int:
 
 
 def rate(launcher: Launcher, port: int, connections: int, waits: bool, operation: str) -> float:
-    return float(launcher.run("./load", port, connections, SECONDS, int(waits), operation).split()[0])
+    return float(
+        launcher.run("./load", port, connections, SECONDS, int(waits), operation).split()[0]
+    )
 
 
 def main(launcher: Launcher, program: str) -> None:
     launcher.run("cc", "-O2", "-o", "load", Path(__file__).resolve().parent / "redis/load.c")
-    plain, primary, synced = redis(launcher), redis(launcher), redis(launcher, "--appendonly", "yes", "--appendfsync", "always")
+    plain, primary, synced = (
+        redis(launcher),
+        redis(launcher),
+        redis(launcher, "--appendonly", "yes", "--appendfsync", "always"),
+    )
     for _ in range(2):
         redis(launcher, "--replicaof", "127.0.0.1", primary, is_ready="master_link_status:up")
     memory, durable = diskeyval(launcher, program, "--temporary"), diskeyval(launcher, program)
-    leased = diskeyval(launcher, program, "--temporary", "--redis-lease-reads", "--max-clock-drift-permille", 100)
+    leased = diskeyval(
+        launcher, program, "--temporary", "--redis-lease-reads", "--max-clock-drift-permille", 100
+    )
     for name, operation, ours, theirs in (
         ("SET / two replicas, WAIT 1", "set", memory, primary),
         ("SET with fsync / appendfsync always", "set", durable, synced),
@@ -50,8 +63,17 @@ def main(launcher: Launcher, program: str) -> None:
         for port in (ours, theirs) * 3:
             rate(launcher, port, 256, False, "set")
         for count in CONNECTIONS:
-            pairs = [(rate(launcher, ours, count, False, operation), rate(launcher, theirs, count, theirs == primary, operation)) for _ in range(ROUNDS)]
-            ratio, own = median(own / other for own, other in pairs), median(own for own, _ in pairs)
+            pairs = [
+                (
+                    rate(launcher, ours, count, False, operation),
+                    rate(launcher, theirs, count, theirs == primary, operation),
+                )
+                for _ in range(ROUNDS)
+            ]
+            ratio, own = (
+                median(own / other for own, other in pairs),
+                median(own for own, _ in pairs),
+            )
             print(f"{name:36} {count:3} connections: {ratio:.2f} ({own:.0f} a second)", flush=True)
 
 

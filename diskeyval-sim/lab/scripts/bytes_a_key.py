@@ -37,8 +37,15 @@ def set_by_redis(keys: Iterable[bytes], has_ttl: bool) -> None:
 
 
 def set_in_etcd(keys: Iterable[bytes], _has_ttl: bool) -> None:
-    connection, left, value = HTTPConnection("127.0.0.1", PORT), iter(keys), base64.b64encode(VALUE).decode()
-    while batch := [{"requestPut": {"key": base64.b64encode(key).decode(), "value": value}} for key in islice(left, 128)]:
+    connection, left, value = (
+        HTTPConnection("127.0.0.1", PORT),
+        iter(keys),
+        base64.b64encode(VALUE).decode(),
+    )
+    while batch := [
+        {"requestPut": {"key": base64.b64encode(key).decode(), "value": value}}
+        for key in islice(left, 128)
+    ]:
         connection.request("POST", "/v3/kv/txn", json.dumps({"success": batch}))
         if b'"succeeded":true' not in connection.getresponse().read():
             raise ConnectionError("a request was refused")
@@ -54,7 +61,9 @@ def commands(diskeyval: str) -> tuple[str, str, str]:
     )
 
 
-def start(launcher: Launcher, words: str, write: Callable[[Iterable[bytes], bool], None]) -> Process:
+def start(
+    launcher: Launcher, words: str, write: Callable[[Iterable[bytes], bool], None]
+) -> Process:
     """Starts a store, and returns when it takes writes."""
     process = launcher.start(*words.split())
 
@@ -66,7 +75,12 @@ def start(launcher: Launcher, words: str, write: Callable[[Iterable[bytes], bool
     return process
 
 
-def measure(words: str, write: Callable[[Iterable[bytes], bool], None], save: Callable[[Launcher], object], has_ttl: bool) -> str:
+def measure(
+    words: str,
+    write: Callable[[Iterable[bytes], bool], None],
+    save: Callable[[Launcher], object],
+    has_ttl: bool,
+) -> str:
     """Returns the bytes of a key after a restart, and after each key was then overwritten twice."""
 
     def resident() -> int:
@@ -96,7 +110,11 @@ def main() -> None:
     for has_ttl in (False, True):
         print("with a TTL:" if has_ttl else "without a TTL:")
         print("  diskeyval", measure(ours, set_by_redis, snapshot, has_ttl), flush=True)
-        print("  Valkey   ", measure(valkey, set_by_redis, lambda _: redis([b"SAVE"]), has_ttl), flush=True)
+        print(
+            "  Valkey   ",
+            measure(valkey, set_by_redis, lambda _: redis([b"SAVE"]), has_ttl),
+            flush=True,
+        )
         if not has_ttl:
             print("  etcd     ", measure(etcd, set_in_etcd, lambda _: None, has_ttl), flush=True)
 

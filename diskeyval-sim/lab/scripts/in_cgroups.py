@@ -28,7 +28,23 @@ from with_little_cpu import parent_cgroup
 MIB = 1 << 20
 MEMORY = 256 * MIB
 QUOTA = MEMORY // 4
-SIZES = [1000, 1500, 2000, 3000, 4000, 2500, 6000, 8000, 100, 500, 700, 12_000, 30_000, 100_000, 300]
+SIZES = [
+    1000,
+    1500,
+    2000,
+    3000,
+    4000,
+    2500,
+    6000,
+    8000,
+    100,
+    500,
+    700,
+    12_000,
+    30_000,
+    100_000,
+    300,
+]
 READS = [
     "state", 'keys ""', 'export ""', "backup -", "record -", "scan k", "count k", "get h0", "get --raw h1", "getlocal h2", "ttl h0",
     "changes h now 1", "largest", "slow", "locks", "health", "status", "members", "peers", "leader", "metrics", "help",
@@ -41,13 +57,29 @@ counts: Counter[str] = Counter()
 
 class Node:
     def __init__(self, cluster: Cluster, number: int) -> None:
-        self.cluster, self.number, self.name, self.redis = cluster, number, f"r{number}", cluster.redis[number]
+        self.cluster, self.number, self.name, self.redis = (
+            cluster,
+            number,
+            f"r{number}",
+            cluster.redis[number],
+        )
         self.cgroup = parent_cgroup("memory") / f"diskeyval-{os.getpid()}-{number}"
         self.cgroup.mkdir()
-        for name, value in ("memory.max", MEMORY), ("memory.swap.max", 0), ("memory.limit_in_bytes", MEMORY), ("memory.swappiness", 0):
+        for name, value in (
+            ("memory.max", MEMORY),
+            ("memory.swap.max", 0),
+            ("memory.limit_in_bytes", MEMORY),
+            ("memory.swappiness", 0),
+        ):
             if (self.cgroup / name).exists():
                 (self.cgroup / name).write_text(str(value))
-        self.program = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', str(self.cgroup), cluster.program]
+        self.program = [
+            "sh",
+            "-c",
+            'echo $$ > "$0/cgroup.procs" && exec "$@"',
+            str(self.cgroup),
+            cluster.program,
+        ]
         self.peaks: Counter[str] = Counter()
         self.start()
 
@@ -58,15 +90,24 @@ class Node:
     def ctl(self, command: str, output: int) -> subprocess.CompletedProcess[bytes]:
         words = [word.strip('"') for word in command.split()]
         control = self.cluster.directory / f"{self.number}.sock"
-        return subprocess.run([*self.program, "ctl", "--control", control, *words], stdout=output, stderr=subprocess.DEVNULL, check=False)
+        return subprocess.run(
+            [*self.program, "ctl", "--control", control, *words],
+            stdout=output,
+            stderr=subprocess.DEVNULL,
+            check=False,
+        )
 
     def measure(self) -> None:
         assert self.process.poll() is None, f"{self.name} has ended with {self.process.returncode}"
-        resident = Path(f"/proc/{self.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]
+        resident = (
+            Path(f"/proc/{self.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]
+        )
         self.peaks |= Counter(resident=int(resident) << 10)
         if (answer := self.ctl("status", subprocess.PIPE)).returncode == 0:
             status = json.loads(answer.stdout)
-            self.peaks |= Counter(keys=status["stateBytes"], cgroup=status.get("memory", {}).get("cgroupBytes", 0))
+            self.peaks |= Counter(
+                keys=status["stateBytes"], cgroup=status.get("memory", {}).get("cgroupBytes", 0)
+            )
 
     def kill(self) -> None:
         self.process.kill()
@@ -80,12 +121,16 @@ class Redis:
         self.nodes, self.file = nodes, socket.socket().makefile("rwb")
 
     def ask(self, *words: bytes) -> bytes:
-        request = b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+        request = b"*%d\r\n" % len(words) + b"".join(
+            b"$%d\r\n%s\r\n" % (len(word), word) for word in words
+        )
         for attempt in range(600):
             try:
                 if attempt:
                     time.sleep(0.1)
-                    self.file = socket.create_connection(("127.0.0.1", random.choice(self.nodes).redis), 30).makefile("rwb")
+                    self.file = socket.create_connection(
+                        ("127.0.0.1", random.choice(self.nodes).redis), 30
+                    ).makefile("rwb")
                 self.file.write(request)
                 self.file.flush()
                 reply = self.file.readline()
@@ -105,11 +150,18 @@ def change_sizes(nodes: list[Node]) -> None:
     for turn, size in enumerate(itertools.cycle(SIZES)):
         if over.is_set():
             return
-        keys = [b"k%d/%d" % (turn, number) for number in range((QUOTA * 3 // 4 - sum(kept.values())) // (size + 210))]
+        keys = [
+            b"k%d/%d" % (turn, number)
+            for number in range((QUOTA * 3 // 4 - sum(kept.values())) // (size + 210))
+        ]
         step = min(1000, 500_000 // size)
         for at in range(0, len(keys), step):
-            redis.ask(b"MSET", *[word for key in keys[at : at + step] for word in (key, b"x" * size)])
-        gone = [key for key in keys if random.random() < 0.9] + [key for key in kept if random.random() < 0.1]
+            redis.ask(
+                b"MSET", *[word for key in keys[at : at + step] for word in (key, b"x" * size)]
+            )
+        gone = [key for key in keys if random.random() < 0.9] + [
+            key for key in kept if random.random() < 0.1
+        ]
         kept.update((key, size + 210) for key in keys)
         for at in range(0, len(gone), 1000):
             redis.ask(b"DEL", *gone[at : at + 1000])
@@ -121,7 +173,11 @@ def change_sizes(nodes: list[Node]) -> None:
 def patch(nodes: list[Node]) -> None:
     redis, names = Redis(nodes), [b"h0", b"h1", b"h2"]
     for name, part in itertools.product(names, range(30)):
-        redis.ask(b"HSET", name, *[word for field in range(300) for word in (b"user%d-%d" % (part, field), b"v" * 90)])
+        redis.ask(
+            b"HSET",
+            name,
+            *[word for field in range(300) for word in (b"user%d-%d" % (part, field), b"v" * 90)],
+        )
     while not over.is_set():
         redis.ask(b"HINCRBY", random.choice(names), b"count", b"1")
         counts["patches"] += 1
@@ -154,7 +210,9 @@ def restart(nodes: list[Node]) -> None:
 def main() -> None:
     tasks: list[Callable[[list[Node]], None]] = [restart, change_sizes, patch, read]
     options = ["--election-timeout-ms", 1000, "--proposal-timeout-ms", 5000, "--log", "error"]
-    with Cluster(sys.argv[1], *options, ports=["redis"], is_fixed=True, parent="/var/tmp") as cluster:
+    with Cluster(
+        sys.argv[1], *options, ports=["redis"], is_fixed=True, parent="/var/tmp"
+    ) as cluster:
         nodes = [Node(cluster, number) for number in range(3)]
         try:
             with ThreadPoolExecutor(len(tasks)) as pool:
@@ -169,7 +227,10 @@ def main() -> None:
             for node in nodes:
                 node.kill()
                 node.cgroup.rmdir()
-                print(f"{node.name}: at most", ", ".join(f"{size // MIB} MiB {name}" for name, size in node.peaks.items()))
+                print(
+                    f"{node.name}: at most",
+                    ", ".join(f"{size // MIB} MiB {name}" for name, size in node.peaks.items()),
+                )
             print(dict(counts))
 
 

@@ -19,7 +19,8 @@ def group_of(record: bytes) -> str:
     def number(at: int) -> int:
         return int.from_bytes(record[at : at + 2], "big")
 
-    # Headers, version and random; session id; cipher suite, compression and length of the extensions.
+    # Headers, version and random; session id; cipher suite, compression and length of the
+    # extensions.
     at = 43 + 1 + record[43] + 5
     while number(at) != KEY_SHARE:
         at += 4 + number(at + 2)

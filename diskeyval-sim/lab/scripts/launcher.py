@@ -22,7 +22,9 @@ Process = subprocess.Popen[bytes]
 
 def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
-        listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        listeners = [
+            stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)
+        ]
         return [listener.getsockname()[1] for listener in listeners]
 
 
@@ -40,7 +42,9 @@ def until(what: str, find: Callable[[], T | None], seconds: float = 120) -> T:
 def fetch(port: int, path: str) -> str:
     """Returns the body of a page, or nothing if the port does not answer."""
     try:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=15)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", port, timeout=15)
+        ) as connection:
             connection.request("GET", path)
             return connection.getresponse().read().decode()
     except (OSError, http.client.HTTPException):
@@ -54,14 +58,25 @@ def find_program(name: str) -> str:
 
 def environment(variables: dict[str, str] | None = None) -> dict[str, str]:
     """Returns the variables of a process. Those of the user must not lead it to a real cluster or directory."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("DISKEYVAL_")} | (variables or {})
+    return {
+        name: value for name, value in os.environ.items() if not name.startswith("DISKEYVAL_")
+    } | (variables or {})
 
 
-def launch(words: Sequence[object], log: Path, variables: dict[str, str] | None = None, **options: Any) -> Process:
+def launch(
+    words: Sequence[object], log: Path, variables: dict[str, str] | None = None, **options: Any
+) -> Process:
     """Starts a program. Unless `options` has other streams, it has no input, and its output goes to the log."""
     with log.open("ab") as file:
-        defaults: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": file, "stderr": file, "bufsize": 0}
-        return subprocess.Popen([str(word) for word in words], env=environment(variables), **(defaults | options))
+        defaults: dict[str, Any] = {
+            "stdin": subprocess.DEVNULL,
+            "stdout": file,
+            "stderr": file,
+            "bufsize": 0,
+        }
+        return subprocess.Popen(
+            [str(word) for word in words], env=environment(variables), **(defaults | options)
+        )
 
 
 def strike(process: Process, fault: signal.Signals) -> None:
@@ -87,9 +102,17 @@ class Launcher(contextlib.ExitStack):
             for line in log.read_text(errors="replace").splitlines()[-10:]:
                 print(f"{log.stem}: {line}", file=sys.stderr)
 
-    def start(self, *words: object, log: str = "other", variables: dict[str, str] | None = None, **streams: Any) -> Process:
+    def start(
+        self,
+        *words: object,
+        log: str = "other",
+        variables: dict[str, str] | None = None,
+        **streams: Any,
+    ) -> Process:
         """Launches a program in the directory, with the log LOG.log."""
-        process = launch(words, self.directory / f"{log}.log", variables, cwd=self.directory, **streams)
+        process = launch(
+            words, self.directory / f"{log}.log", variables, cwd=self.directory, **streams
+        )
         self.enter_context(process)
         self.callback(process.kill)
         return process
@@ -97,7 +120,15 @@ class Launcher(contextlib.ExitStack):
     def run(self, *words: object, lines: str = "", check: bool = True) -> str:
         """Runs a program to its end with this input, and returns its output."""
         command = [str(word) for word in words]
-        done = subprocess.run(command, cwd=self.directory, env=environment(), input=lines, text=True, capture_output=True, check=False)
+        done = subprocess.run(
+            command,
+            cwd=self.directory,
+            env=environment(),
+            input=lines,
+            text=True,
+            capture_output=True,
+            check=False,
+        )
         if check and done.returncode:
             raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
         return done.stdout
@@ -137,7 +168,9 @@ class Proxy:
                 continue
             for source, sink in (near, far), (far, near):
                 source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                threading.Thread(target=self.copy, args=(source, sink, source is far), daemon=True).start()
+                threading.Thread(
+                    target=self.copy, args=(source, sink, source is far), daemon=True
+                ).start()
 
     def copy(self, source: socket.socket, sink: socket.socket, is_greeting: bool) -> None:
         """While the proxy is not open, nothing passes, not even the end of the connection."""
@@ -170,24 +203,51 @@ class Cluster(Launcher):
         parent: str | None = None,
     ) -> None:
         super().__init__(parent)
-        self.program, self.options, self.ports, self.is_fixed = find_program(program), options, ports, is_fixed
+        self.program, self.options, self.ports, self.is_fixed = (
+            find_program(program),
+            options,
+            ports,
+            is_fixed,
+        )
         free = free_ports(16)
-        self.peers, self.monitors, self.redis, self.sentinels = free[:4], free[4:8], free[8:12], free[12:]
+        self.peers, self.monitors, self.redis, self.sentinels = (
+            free[:4],
+            free[4:8],
+            free[8:12],
+            free[12:],
+        )
         self.nodes: dict[int, Process] = {}
         self.listed = 3
-        self.proxies = {(one, other): Proxy(self.peers[other]) for one in range(3) for other in range(3) if is_proxied}
-        # A node also dials the address that another one advertises, which must not be a way around the proxies.
+        self.proxies = {
+            (one, other): Proxy(self.peers[other])
+            for one in range(3)
+            for other in range(3)
+            if is_proxied
+        }
+        # A node also dials the address that another one advertises, which must not be a way around
+        # the proxies.
         for (one, other), proxy in self.proxies.items():
             if one == other:
                 proxy.is_open.clear()
         self.run(self.program, "secret", "secret")
 
     def ctl(self, node: int, *arguments: object, lines: str = "", check: bool = True) -> str:
-        return self.run(self.program, "ctl", "--control", f"{node}.sock", *arguments, lines=lines, check=check)
+        return self.run(
+            self.program, "ctl", "--control", f"{node}.sock", *arguments, lines=lines, check=check
+        )
 
     def client(self, node: int, secret: str = "secret") -> list[str]:
         """Returns the command of a remote client."""
-        return [self.program, "client", "--connect", f"127.0.0.1:{self.peers[node]}", "--secret-file", secret, "--name", "web"]
+        return [
+            self.program,
+            "client",
+            "--connect",
+            f"127.0.0.1:{self.peers[node]}",
+            "--secret-file",
+            secret,
+            "--name",
+            "web",
+        ]
 
     def address(self, one: int, other: int) -> str:
         """Returns where one node dials another."""
@@ -199,23 +259,36 @@ class Cluster(Launcher):
         if "--temporary" not in self.options:
             words += f" --data data-{node}"
         for port in self.ports:
-            numbers = {"monitor": self.monitors, "redis": self.redis, "redis-sentinel": self.sentinels}[port]
+            numbers = {
+                "monitor": self.monitors,
+                "redis": self.redis,
+                "redis-sentinel": self.sentinels,
+            }[port]
             words += f" --{port} 127.0.0.1:{numbers[node]}"
         if "redis-sentinel" in self.ports:
-            words += " --redis-sentinels " + ",".join(f"127.0.0.1:{port}" for port in self.redis[:3])
+            words += " --redis-sentinels " + ",".join(
+                f"127.0.0.1:{port}" for port in self.redis[:3]
+            )
         if self.proxies:
             words += f" --advertise {self.address(node, node)}"
         variables = {}
         if self.is_fixed:
-            words += " --peer " + ",".join(f"r{other}={self.address(node, other)}" for other in range(3) if other != node)
+            words += " --peer " + ",".join(
+                f"r{other}={self.address(node, other)}" for other in range(3) if other != node
+            )
             # The last release would refuse the flag, and only warns of the variable.
             variables["DISKEYVAL_BOOTSTRAP"] = "true"
         else:
-            # A bootstrap waits for every listed replica, so the fourth is listed only once it has started.
+            # A bootstrap waits for every listed replica, so the fourth is listed only once it has
+            # started.
             self.listed = max(self.listed, node + 1)
-            words += " --founding-grace-ms 200 --discover " + ",".join(self.address(node, other) for other in range(self.listed))
+            words += " --founding-grace-ms 200 --discover " + ",".join(
+                self.address(node, other) for other in range(self.listed)
+            )
         program = command or [self.program]
-        self.nodes[node] = self.start(*program, *words.split(), *self.options, *more, log=f"node-{node}", variables=variables)
+        self.nodes[node] = self.start(
+            *program, *words.split(), *self.options, *more, log=f"node-{node}", variables=variables
+        )
 
     def start_three(self) -> None:
         """Starts a new cluster, and waits until it is healthy."""
@@ -241,7 +314,13 @@ class Cluster(Launcher):
 
     def wait_for_writes(self) -> None:
         """Waits until each node takes a write."""
-        until("all nodes serve", lambda: all(self.ctl(node, "add", "ready", 1, check=False).startswith("ok ") for node in self.nodes))
+        until(
+            "all nodes serve",
+            lambda: all(
+                self.ctl(node, "add", "ready", 1, check=False).startswith("ok ")
+                for node in self.nodes
+            ),
+        )
 
     def kill(self, *nodes: int) -> None:
         for node in nodes:
@@ -261,11 +340,16 @@ class Cluster(Launcher):
         try:
             until("all nodes are healthy", lambda: all(map(self.is_healthy, self.nodes)))
         except TimeoutError as error:
-            raise TimeoutError([self.ctl(node, "health", check=False) for node in self.nodes]) from error
+            raise TimeoutError(
+                [self.ctl(node, "health", check=False) for node in self.nodes]
+            ) from error
 
     def value(self, node: int, series: str) -> float | None:
         lines = fetch(self.monitors[node], "/metrics").splitlines()
-        return next((float(line.split()[-1]) for line in lines if line.startswith(f"diskeyval_{series} ")), None)
+        return next(
+            (float(line.split()[-1]) for line in lines if line.startswith(f"diskeyval_{series} ")),
+            None,
+        )
 
     def wait_for(self, node: int, series: str, expected: float) -> None:
         until(f"{series} is {expected} at r{node}", lambda: self.value(node, series) == expected)
@@ -289,7 +373,11 @@ class Cluster(Launcher):
 
         def is_known(node: int) -> bool:
             members = json.loads(self.ctl(node, "status"))["members"]
-            secrets = {tuple(member.get("secrets", ())) for member in members if member["part"] != "stranger"}
+            secrets = {
+                tuple(member.get("secrets", ()))
+                for member in members
+                if member["part"] != "stranger"
+            }
             return len(secrets) == 1
 
         until("all nodes have the same secrets", lambda: all(map(is_known, self.nodes)))

@@ -41,7 +41,9 @@ def has_succeeded(client: Process) -> bool:
 
 def connect(cluster: Cluster, node: int) -> Process:
     """Starts a client, and opens its session by a write."""
-    client = cluster.start(*cluster.client(node), "--timeout-ms", 60_000, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    client = cluster.start(
+        *cluster.client(node), "--timeout-ms", 60_000, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    )
     write(client)
     if not has_succeeded(client):
         sys.exit("a write has failed before the storm")
@@ -57,7 +59,11 @@ def counts(cluster: Cluster) -> list[int]:
             sys.exit(f"a node does not report {series}")
         return [value or 0 for value in found]
 
-    return [int(max(values("term"))), int(sum(values("connections_accepted_total"))), int(sum(values("handshakes_cut_total")))]
+    return [
+        int(max(values("term"))),
+        int(sum(values("connections_accepted_total"))),
+        int(sum(values("handshakes_cut_total"))),
+    ]
 
 
 def storm(cluster: Cluster, clients: list[Process], pause: float) -> list[float]:
@@ -104,7 +110,9 @@ def run(cluster: Cluster, cgroups: list[Path], pause: float) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("diskeyval")
     parser.add_argument("--pause", type=float, default=1.5)
     args = parser.parse_args()

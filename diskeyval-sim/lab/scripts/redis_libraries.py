@@ -22,8 +22,16 @@ PROGRAMS = Path(__file__).resolve().with_name("redis")
 LIBRARIES = PROGRAMS.parents[3] / "target" / "redis-libraries"
 PYTHON = ["redis", "django", "django-redis", "flask-limiter", "celery"]
 NODE = [
-    "redis", "ioredis", "redlock@5.0.0-beta.2", "rate-limiter-flexible", "rate-limit-redis", "express", "express-rate-limit",
-    "socket.io", "socket.io-client", "@socket.io/redis-adapter",
+    "redis",
+    "ioredis",
+    "redlock@5.0.0-beta.2",
+    "rate-limiter-flexible",
+    "rate-limit-redis",
+    "express",
+    "express-rate-limit",
+    "socket.io",
+    "socket.io-client",
+    "@socket.io/redis-adapter",
 ]
 INTERPRETERS = {".py": str(LIBRARIES / "bin" / "python"), ".js": "node", ".php": "php"}
 RUST = "failover-rs"
@@ -42,7 +50,11 @@ def install(names: list[str]) -> None:
 def command_of(name: str) -> list[str]:
     if name != RUST:
         return [INTERPRETERS[Path(name).suffix], str(PROGRAMS / name)]
-    subprocess.run(["cargo", "build", "--quiet", "--target-dir", LIBRARIES / "rust"], cwd=PROGRAMS / name, check=True)
+    subprocess.run(
+        ["cargo", "build", "--quiet", "--target-dir", LIBRARIES / "rust"],
+        cwd=PROGRAMS / name,
+        check=True,
+    )
     return [str(LIBRARIES / "rust" / "debug" / name)]
 
 
@@ -68,10 +80,20 @@ def bring_up(cluster: Cluster, options: list[str]) -> None:
 
 def secure(cluster: Cluster) -> list[str]:
     """Returns the options for a port with TLS and a user."""
-    certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1"
+    certificate = (
+        "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1"
+    )
     cluster.run(*f"openssl {certificate} -keyout port-key.pem -out port.pem".split())
     (cluster.directory / "users").write_text("web write=app: password=secret\n")
-    return ["--redis-tls", "--redis-cert", "port.pem", "--redis-key", "port-key.pem", "--redis-users-file", "users"]
+    return [
+        "--redis-tls",
+        "--redis-cert",
+        "port.pem",
+        "--redis-key",
+        "port-key.pem",
+        "--redis-users-file",
+        "users",
+    ]
 
 
 def serve(cluster: Cluster, options: list[str], name: str, process: Process) -> float:
@@ -97,12 +119,19 @@ def serve(cluster: Cluster, options: list[str], name: str, process: Process) -> 
 
 def passes(command: str, name: str) -> bool:
     program = command_of(name)
-    with Cluster(command, ports=["redis", "redis-sentinel"], is_fixed=True, is_proxied=True) as cluster:
+    with Cluster(
+        command, ports=["redis", "redis-sentinel"], is_fixed=True, is_proxied=True
+    ) as cluster:
         options = secure(cluster) if name.startswith("tls.") else []
         bring_up(cluster, options)
-        variables = {"NODE_PATH": str(LIBRARIES / "node_modules"), "SENTINEL_PORTS": " ".join(map(str, cluster.sentinels[:3]))}
+        variables = {
+            "NODE_PATH": str(LIBRARIES / "node_modules"),
+            "SENTINEL_PORTS": " ".join(map(str, cluster.sentinels[:3])),
+        }
         streams = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": None}
-        process = cluster.start("timeout", 120, *program, *cluster.redis[:3], log=name, variables=variables, **streams)
+        process = cluster.start(
+            "timeout", 120, *program, *cluster.redis[:3], log=name, variables=variables, **streams
+        )
         longest = serve(cluster, options, name, process)
         return process.wait() == 0 and longest <= MAX_FAILOVER_SECONDS
 

@@ -19,13 +19,18 @@ from launcher import Launcher, until
 
 ROOT = Path(__file__).resolve().parents[3]
 
-# The steps that concern the code of these programs: words of the changelog, a file, its old code, and the new code.
+# The steps that concern the code of these programs: words of the changelog, a file, its old code,
+# and the new code.
 STEPS: list[tuple[str, str, str, str]] = []
 
 SOURCES = [
     "README.md",
     "docs/src",
-    *(f"diskeyval-{crate}/{part}" for crate in ("core", "mio", "sim", "smol") for part in ("README.md", "examples")),
+    *(
+        f"diskeyval-{crate}/{part}"
+        for crate in ("core", "mio", "sim", "smol")
+        for part in ("README.md", "examples")
+    ),
     # Examples include these.
     "diskeyval-core/tests/cost",
     "diskeyval-sim/tests/tools/generate.rs",
@@ -34,13 +39,34 @@ SOURCES = [
 # The crates that a program can name in its manifest. The nested crates are not among them.
 CRATES = {
     *("diskeyval_core", "diskeyval_mio", "diskeyval_sim", "diskeyval_smol"),
-    *("axum", "bytes", "futures_lite", "mio", "proptest", "rustls", "serde", "serde_json", "smol", "stats_alloc"),
+    *(
+        "axum",
+        "bytes",
+        "futures_lite",
+        "mio",
+        "proptest",
+        "rustls",
+        "serde",
+        "serde_json",
+        "smol",
+        "stats_alloc",
+    ),
     *("tempfile", "tokio", "tokio_rustls", "tower", "tracing", "tracing_subscriber"),
 }
 
-# The examples that run, with their arguments, and those whose tests run. The others are benchmarks, searches or services: they only compile.
+# The examples that run, with their arguments, and those whose tests run. The others are benchmarks,
+# searches or services: they only compile.
 RUN: dict[str, list[str]] = {
-    name: [] for name in ("three_nodes", "events", "lock", "own_mio_loop", "three_async_nodes", "tokio_host", "tokio_adapter")
+    name: []
+    for name in (
+        "three_nodes",
+        "events",
+        "lock",
+        "own_mio_loop",
+        "three_async_nodes",
+        "tokio_host",
+        "tokio_adapter",
+    )
 }
 RUN["engines"] = ["--batch", "16", "--rounds", "1"]
 TESTED = {"run_once", "scheduler"}
@@ -53,35 +79,71 @@ class Build:
 
     def __init__(self, tree: Path) -> None:
         cargo = ["cargo", "test-all", "--locked", "--no-run", "--message-format", "json"]
-        messages = subprocess.run(cargo, cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout.splitlines()
-        artifacts = [message for message in map(json.loads, messages) if message["reason"] == "compiler-artifact"]
+        messages = subprocess.run(
+            cargo, cwd=ROOT, check=True, stdout=subprocess.PIPE
+        ).stdout.splitlines()
+        artifacts = [
+            message
+            for message in map(json.loads, messages)
+            if message["reason"] == "compiler-artifact"
+        ]
         libraries = {
             artifact["target"]["name"]: file
             for artifact in artifacts
             for file in artifact["filenames"]
             if file.endswith(".rlib") and artifact["target"]["name"] in CRATES
         }
-        commands = [artifact for artifact in artifacts if artifact["target"]["name"] == "diskeyval" and artifact["target"]["kind"] == ["bin"]]
+        commands = [
+            artifact
+            for artifact in artifacts
+            if artifact["target"]["name"] == "diskeyval" and artifact["target"]["kind"] == ["bin"]
+        ]
         self.command = commands[0]["executable"]
         self.tree = tree
         # Cargo gives each crate a directory of its own.
-        directories = {Path(file).parent for artifact in artifacts if not artifact["executable"] for file in artifact["filenames"]}
-        self.options = ["--edition=2024", *(f"-Ldependency={directory}" for directory in sorted(directories))]
+        directories = {
+            Path(file).parent
+            for artifact in artifacts
+            if not artifact["executable"]
+            for file in artifact["filenames"]
+        }
+        self.options = [
+            "--edition=2024",
+            *(f"-Ldependency={directory}" for directory in sorted(directories)),
+        ]
         self.options += [f"--extern={name}={file}" for name, file in libraries.items()]
 
     def compile(self, source: Path, *options: str) -> Path:
         program = self.tree / "program"
         crate = self.tree / source.relative_to(self.tree).parts[0]
-        rustc = ["rustc", *self.options, "--cap-lints=allow", "--crate-name=program", *options, str(source), "-o", str(program)]
+        rustc = [
+            "rustc",
+            *self.options,
+            "--cap-lints=allow",
+            "--crate-name=program",
+            *options,
+            str(source),
+            "-o",
+            str(program),
+        ]
         subprocess.run(rustc, check=True, env={**os.environ, "CARGO_MANIFEST_DIR": str(crate)})
         return program
 
 
 def run(*command: str | Path) -> None:
     with tempfile.TemporaryDirectory() as directory:
-        result = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE, check=False)
+        result = subprocess.run(
+            command,
+            cwd=directory,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=PATIENCE,
+            check=False,
+        )
     if result.returncode != 0 or b"test result: ok. 0 passed; 0 failed; 0 ignored" in result.stdout:
-        sys.exit(f"{result.stdout.decode(errors='replace')}\nthis program of the last release fails, or has run no test")
+        sys.exit(
+            f"{result.stdout.decode(errors='replace')}\nthis program of the last release fails, or has run no test"
+        )
 
 
 def run_alone(program: Path, command: str) -> None:
@@ -90,9 +152,18 @@ def run_alone(program: Path, command: str) -> None:
         replica = launcher.start(program, variables={"DISKEYVAL_ALONE": "true"})
 
         def has_counted() -> bool:
-            return any(launcher.run(command, "ctl", "--data", "data", "get", key, check=False).startswith("value ") for key in ("sent", "starts"))
+            return any(
+                launcher.run(command, "ctl", "--data", "data", "get", key, check=False).startswith(
+                    "value "
+                )
+                for key in ("sent", "starts")
+            )
 
-        until("the program ends or counts", lambda: replica.poll() is not None or has_counted(), PATIENCE)
+        until(
+            "the program ends or counts",
+            lambda: replica.poll() is not None or has_counted(),
+            PATIENCE,
+        )
         replica.terminate()
         if replica.wait() not in (0, -signal.SIGTERM):
             sys.exit(f"this program of the last release has ended with {replica.returncode}")
@@ -139,7 +210,9 @@ def check_example(build: Build, example: Path) -> None:
 def main(commit: str) -> None:
     with tempfile.TemporaryDirectory() as directory:
         tree = Path(directory)
-        archive = subprocess.run(["git", "archive", commit, *SOURCES], cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
+        archive = subprocess.run(
+            ["git", "archive", commit, *SOURCES], cwd=ROOT, check=True, stdout=subprocess.PIPE
+        ).stdout
         subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
         take_steps(tree)
         build = Build(tree)

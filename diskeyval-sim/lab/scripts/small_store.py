@@ -25,16 +25,24 @@ def compact_etcd() -> None:
     connection.request("POST", "/v3/kv/range", json.dumps({"key": "aw=="}))
     revision = int(json.load(connection.getresponse())["header"]["revision"])
     if revision > KEPT_REVISIONS:
-        connection.request("POST", "/v3/kv/compaction", json.dumps({"revision": revision - KEPT_REVISIONS}))
+        connection.request(
+            "POST", "/v3/kv/compaction", json.dumps({"revision": revision - KEPT_REVISIONS})
+        )
         connection.getresponse().read()
 
 
 def anonymous_mib(process: Process) -> int:
-    status = dict(re.findall(r"(\w+):\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")))
+    status = dict(
+        re.findall(
+            r"(\w+):\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+        )
+    )
     return round(int(status["RssAnon"]) / 1024)
 
 
-def measure(words: str, write: Callable[[Iterable[bytes], bool], None], compact: Callable[[], None]) -> str:
+def measure(
+    words: str, write: Callable[[Iterable[bytes], bool], None], compact: Callable[[], None]
+) -> str:
     with Launcher() as launcher:
         process = start(launcher, words, write)
         empty, samples = anonymous_mib(process), []
@@ -49,7 +57,9 @@ def measure(words: str, write: Callable[[Iterable[bytes], bool], None], compact:
 def main() -> None:
     ours, valkey, etcd = commands(sys.argv[1])
     print("diskeyval", measure(ours, set_by_redis, lambda: None), flush=True)
-    print("Valkey   ", measure(f"{valkey} --appendonly yes", set_by_redis, lambda: None), flush=True)
+    print(
+        "Valkey   ", measure(f"{valkey} --appendonly yes", set_by_redis, lambda: None), flush=True
+    )
     print("etcd     ", measure(etcd, set_in_etcd, compact_etcd), flush=True)
 
 

@@ -54,7 +54,11 @@ def measure(pid: str) -> list[int]:
 
 def fill_table_of_deletions(diskeyval: str, pid: str) -> None:
     """A cluster remembers its latest 65,536 deletions. That table would otherwise grow for two hours, like a leak."""
-    batch = [operation for nth in range(256) for operation in ({"set": f"gone/{nth}", "value": ""}, {"delete": f"gone/{nth}"})]
+    batch = [
+        operation
+        for nth in range(256)
+        for operation in ({"set": f"gone/{nth}", "value": ""}, {"delete": f"gone/{nth}"})
+    ]
     lines = f"batch {json.dumps(batch, separators=(',', ':'))}\n" * 256
     command = [diskeyval, "ctl", "--control", f"/proc/{pid}/cwd/data/control.sock"]
     subprocess.run(command, input=lines, text=True, stdout=subprocess.DEVNULL, check=True)
@@ -63,13 +67,29 @@ def fill_table_of_deletions(diskeyval: str, pid: str) -> None:
 def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
     results.mkdir(parents=True, exist_ok=True)
     (results / "exit-code").unlink(missing_ok=True)
-    command = [find_program(diskeyval), "demo", "--discover", "--soak", "--seed", str(seed), "--minutes", str(minutes)]
+    command = [
+        find_program(diskeyval),
+        "demo",
+        "--discover",
+        "--soak",
+        "--seed",
+        str(seed),
+        "--minutes",
+        str(minutes),
+    ]
     log = results / "demo.log"
     print(*command, ">", log, flush=True)
-    with Launcher() as launcher, log.open("w") as output, (results / "samples.csv").open("w", buffering=1) as samples:
+    with (
+        Launcher() as launcher,
+        log.open("w") as output,
+        (results / "samples.csv").open("w", buffering=1) as samples,
+    ):
         print("seconds", "replica", *MEASURES, sep=",", file=samples)
-        # By default, the allocator returns free pages only when it frees further ones, which a replica at rest may never do.
-        demo = launcher.start(*command, variables={"MIMALLOC_PURGE_DELAY": "0"}, stdout=output, stderr=output)
+        # By default, the allocator returns free pages only when it frees further ones, which a
+        # replica at rest may never do.
+        demo = launcher.start(
+            *command, variables={"MIMALLOC_PURGE_DELAY": "0"}, stdout=output, stderr=output
+        )
         began = time.monotonic()
         try:
             is_filled = False
@@ -84,7 +104,13 @@ def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
                 for pid, replica in replicas if is_at_rest else []:
                     # The replicas end before the demo. If one ends too early, the demo fails.
                     with contextlib.suppress(OSError, KeyError):
-                        print(round(time.monotonic() - began), replica, *measure(pid), sep=",", file=samples)
+                        print(
+                            round(time.monotonic() - began),
+                            replica,
+                            *measure(pid),
+                            sep=",",
+                            file=samples,
+                        )
                 time.sleep(SAMPLE_SECONDS)
         finally:
             demo.terminate()
@@ -104,23 +130,33 @@ def check(results: Path) -> list[str]:
     print(f"\nFirst decile / median / maximum in each quarter of {seconds / 60:.0f} minutes:")
     for replica in ["lasting", "temporary"]:
         own = [row for row in rows if row["replica"] == replica]
-        quarters = [[row for row in own if int(row["seconds"]) * 4 // seconds == nth] for nth in range(4)]
+        quarters = [
+            [row for row in own if int(row["seconds"]) * 4 // seconds == nth] for nth in range(4)
+        ]
         if min(map(len, quarters)) < LEAST_SAMPLES:
             failures.append(f"there are too few samples of the {replica} replica")
             continue
         for name, (unit, size, noise) in MEASURES.items():
             values = [[int(row[name]) / size for row in quarter] for quarter in quarters]
-            # The allocator returns memory with a varying delay. A leak raises the level that a measure falls to.
+            # The allocator returns memory with a varying delay. A leak raises the level that a
+            # measure falls to.
             lows = [statistics.quantiles(one, n=10)[0] for one in values]
-            cells = [f"{low:.1f} / {statistics.median(one):.0f} / {max(one):.0f}" for low, one in zip(lows, values)]
+            cells = [
+                f"{low:.1f} / {statistics.median(one):.0f} / {max(one):.0f}"
+                for low, one in zip(lows, values)
+            ]
             print(f"{replica:10}{name + ' ' + unit:13}", *(f"{cell:>18}" for cell in cells))
             if lows[3] > lows[1] + noise:
-                failures.append(f"{name} of the {replica} replica: grown from {lows[1]:.1f} to {lows[3]:.1f} {unit}")
+                failures.append(
+                    f"{name} of the {replica} replica: grown from {lows[1]:.1f} to {lows[3]:.1f} {unit}"
+                )
     return failures
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     commands = parser.add_subparsers(dest="command", required=True)
     runs = commands.add_parser("run")
     runs.add_argument("diskeyval")

@@ -20,7 +20,9 @@ from launcher import Launcher, Process, find_program
 WATCHES, MIRRORS, LOCKS, SECONDS = 10_000, 1000, 1000, 9
 
 
-def ratio(processes: list[Process], work: Callable[[], object], change: Callable[[], object]) -> str:
+def ratio(
+    processes: list[Process], work: Callable[[], object], change: Callable[[], object]
+) -> str:
     """Returns the processor time of some work after a change, divided by that before."""
 
     def cost() -> float:
@@ -43,7 +45,9 @@ def entries_a_second(index: Callable[[], int], renew: Callable[[], object]) -> s
 
 def measure_diskeyval(program: str, case: str) -> str:
     with Launcher() as launcher:
-        process = launcher.start(find_program(program), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        process = launcher.start(
+            find_program(program), stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
 
         def ask(line: str) -> int:
             assert process.stdin and process.stdout
@@ -73,7 +77,10 @@ def measure_etcd() -> None:
         def watch() -> None:
             # The gateway reads no further requests of a stream once it has begun to answer.
             for number in range(WATCHES):
-                prefix = {"key": encoded(f"held/{number:06}/"), "range_end": encoded(f"held/{number:06}0")}
+                prefix = {
+                    "key": encoded(f"held/{number:06}/"),
+                    "range_end": encoded(f"held/{number:06}0"),
+                }
                 stream = HTTPConnection("127.0.0.1", 23701, timeout=30)
                 stream.request("POST", "/v3/watch", json.dumps({"create_request": prefix}))
                 answers = stream.getresponse()
@@ -84,10 +91,23 @@ def measure_etcd() -> None:
             assert all(ask("lease/keepalive", ID=lease)["result"]["TTL"] for lease in leases)
 
         streams: list[object] = []
-        puts = [{"request_put": {"key": encoded(f"other/{key}"), "value": encoded("v" * 100)}} for key in range(100)]
-        print("etcd, watches:", ratio(processes, lambda: [ask("kv/txn", success=puts)["succeeded"] for _ in range(100)], watch))
+        puts = [
+            {"request_put": {"key": encoded(f"other/{key}"), "value": encoded("v" * 100)}}
+            for key in range(100)
+        ]
+        print(
+            "etcd, watches:",
+            ratio(
+                processes,
+                lambda: [ask("kv/txn", success=puts)["succeeded"] for _ in range(100)],
+                watch,
+            ),
+        )
         leases = [ask("lease/grant", TTL=10)["ID"] for _ in range(LOCKS)]
-        print("etcd, locks:", entries_a_second(lambda: int(ask("maintenance/status")["raftIndex"]), renew))
+        print(
+            "etcd, locks:",
+            entries_a_second(lambda: int(ask("maintenance/status")["raftIndex"]), renew),
+        )
 
 
 if __name__ == "__main__":

@@ -14,18 +14,31 @@ JOBS = ("a", "b", "c", "d")
 
 class Trial(Cluster):
     def __init__(self, command: str, scheduler: str) -> None:
-        super().__init__(command, "--allow-client", "jobs=app/", "--allow-client", "jobs=lock/7/app-", ports=[])
+        super().__init__(
+            command, "--allow-client", "jobs=app/", "--allow-client", "jobs=lock/7/app-", ports=[]
+        )
         self.scheduler = scheduler
         # All workers append to one file, so its lines are in the order of their events.
         self.log = os.open(self.directory / "work", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
 
     def worker(self, address: str) -> Process:
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.peers[:3])
-        variables = {"DISKEYVAL_CONNECT": nodes, "DISKEYVAL_NAME": "jobs", "DISKEYVAL_SECRET_FILE": "secret"}
-        return self.start(self.scheduler, address, log="worker", variables=variables, stdout=self.log)
+        variables = {
+            "DISKEYVAL_CONNECT": nodes,
+            "DISKEYVAL_NAME": "jobs",
+            "DISKEYVAL_SECRET_FILE": "secret",
+        }
+        return self.start(
+            self.scheduler, address, log="worker", variables=variables, stdout=self.log
+        )
 
     def wait_until_whole(self) -> None:
-        until("all nodes are healthy", lambda: all("tolerates 1" in self.ctl(node, "health", check=False) for node in range(3)))
+        until(
+            "all nodes are healthy",
+            lambda: all(
+                "tolerates 1" in self.ctl(node, "health", check=False) for node in range(3)
+            ),
+        )
 
     def rounds(self) -> int:
         """Checks the work so far, and returns the number of rounds that all jobs have had."""

@@ -43,7 +43,9 @@ def parent_cgroup(controller: str = "cpu") -> Path:
 
 def children(process: int) -> set[int]:
     """Returns the children of the main thread, which starts the replicas."""
-    return {int(child) for child in Path(f"/proc/{process}/task/{process}/children").read_text().split()}
+    return {
+        int(child) for child in Path(f"/proc/{process}/task/{process}/children").read_text().split()
+    }
 
 
 def limit(process: int, cgroup: Path) -> None:
@@ -67,21 +69,29 @@ def main() -> None:
     cgroups: dict[int, Path] = {}
     throttled: list[int] = []
     with Launcher() as launcher:
-        demo = launcher.start(find_program(sys.argv[1]), "demo", "--discover", *sys.argv[2:], stdout=None, stderr=None)
+        demo = launcher.start(
+            find_program(sys.argv[1]), "demo", "--discover", *sys.argv[2:], stdout=None, stderr=None
+        )
         try:
             while demo.poll() is None:
                 running = children(demo.pid)
                 for process in running - cgroups.keys():
                     cgroups[process] = parent / f"diskeyval-{os.getpid()}-{process}"
                     limit(process, cgroups[process])
-                throttled += [remove(cgroups.pop(process)) for process in cgroups.keys() - running if not Path(f"/proc/{process}").exists()]
+                throttled += [
+                    remove(cgroups.pop(process))
+                    for process in cgroups.keys() - running
+                    if not Path(f"/proc/{process}").exists()
+                ]
                 time.sleep(LOOK_EVERY)
         finally:
             # It ends its replicas first.
             demo.terminate()
             demo.wait()
     throttled += map(remove, cgroups.values())
-    print(f"{sum(map(bool, throttled))} processes were throttled, in {sum(throttled)} periods together")
+    print(
+        f"{sum(map(bool, throttled))} processes were throttled, in {sum(throttled)} periods together"
+    )
     if demo.returncode != 0:
         sys.exit(f"the demo has ended with {demo.returncode}")
     if not any(throttled):

@@ -32,7 +32,10 @@ MEMBERS = 8
 
 
 def redis(*requests: str) -> None:
-    with socket.create_connection(("127.0.0.1", REDIS_PORT)) as connection, connection.makefile() as replies:
+    with (
+        socket.create_connection(("127.0.0.1", REDIS_PORT)) as connection,
+        connection.makefile() as replies,
+    ):
         for request in requests:
             connection.sendall(f"{request}\r\n".encode())
             reply = replies.readline()
@@ -41,8 +44,16 @@ def redis(*requests: str) -> None:
 
 class Release:
     def __init__(self, version: str, command: str, launcher: Launcher) -> None:
-        self.version, self.command, self.launcher = tuple(map(int, version.split("."))), command, launcher
-        self.kept = Path(__file__).resolve().parents[3] / "diskeyval-mio/cli/tests/fixtures/releases" / version
+        self.version, self.command, self.launcher = (
+            tuple(map(int, version.split("."))),
+            command,
+            launcher,
+        )
+        self.kept = (
+            Path(__file__).resolve().parents[3]
+            / "diskeyval-mio/cli/tests/fixtures/releases"
+            / version
+        )
         self.nodes: dict[str, Process] = {}
 
     def run(self, *words: str) -> str:
@@ -56,11 +67,29 @@ class Release:
 
     def start(self, data: str, node: str, port: int, *options: str) -> None:
         # A segment has room for the largest write, so small limits give small files.
-        config = {"nodeId": node, "host": "127.0.0.1", "port": port, "limits": {"maxKey": 256, "maxValue": 4096}}
+        config = {
+            "nodeId": node,
+            "host": "127.0.0.1",
+            "port": port,
+            "limits": {"maxKey": 256, "maxValue": 4096},
+        }
         Path(f"{data}.json").write_text(json.dumps(config))
-        words = ["--log", "error", "node", "--config", f"{data}.json", "--data", data, "--compact-every", "65536", *options]
+        words = [
+            "--log",
+            "error",
+            "node",
+            "--config",
+            f"{data}.json",
+            "--data",
+            data,
+            "--compact-every",
+            "65536",
+            *options,
+        ]
         # Earlier releases only warn of this variable.
-        self.nodes[data] = self.launcher.start(self.command, *words, log=data, variables={"DISKEYVAL_BOOTSTRAP": "true"})
+        self.nodes[data] = self.launcher.start(
+            self.command, *words, log=data, variables={"DISKEYVAL_BOOTSTRAP": "true"}
+        )
 
     def stop(self, data: str) -> None:
         self.nodes[data].terminate()
@@ -82,7 +111,12 @@ class Release:
             self.ctl(data, *words)
         # A large hash has an index, and a small change of a large value is a patch in the log.
         fields = " ".join(f"f{number} {number}" for number in range(130))
-        redis(f"HSET {half}/hash {fields}", f"HSET {half}/hash f7 700", f"SET {half}/text {'x' * 1100}", f"APPEND {half}/text end")
+        redis(
+            f"HSET {half}/hash {fields}",
+            f"HSET {half}/hash f7 700",
+            f"SET {half}/text {'x' * 1100}",
+            f"APPEND {half}/text end",
+        )
         redis("SELECT 1", f"SET {half}/other 11")
 
     def fill(self, data: str, others: list[str]) -> None:
@@ -103,10 +137,14 @@ class Release:
                 self.ctl(node, "snapshot")
             self.ctl(data, "unlock", "job")
         self.write(data, "late")
-        (self.kept / f"{data}.json").write_text(json.dumps(json.loads(self.ctl(data, "scan", ""))["pairs"], indent=0) + "\n")
+        (self.kept / f"{data}.json").write_text(
+            json.dumps(json.loads(self.ctl(data, "scan", ""))["pairs"], indent=0) + "\n"
+        )
 
     def keep(self, data: str) -> None:
-        shutil.copytree(data, self.kept / data, ignore=shutil.ignore_patterns("lock", "*.flight", "*.sock"))
+        shutil.copytree(
+            data, self.kept / data, ignore=shutil.ignore_patterns("lock", "*.flight", "*.sock")
+        )
 
     def member(self) -> None:
         self.run("certs", "--dir", "certs", "n1")
@@ -121,9 +159,11 @@ class Release:
     def replicas(self) -> None:
         Path("secret").write_text(self.run("secret"))
         Path("secret").chmod(0o600)
-        # Whoever opens the directories dials the addresses in them. Nothing listens on such low ports.
+        # Whoever opens the directories dials the addresses in them. Nothing listens on such low
+        # ports.
         addresses = [f"127.0.0.1:{port}" for port in range(1, MEMBERS + 2)]
-        # An address that does not answer would block the bootstrap, so the others are listed only afterwards.
+        # An address that does not answer would block the bootstrap, so the others are listed only
+        # afterwards.
         for listed in addresses[:1], addresses:
             if "replica" in self.nodes:
                 self.stop("replica")
@@ -134,13 +174,24 @@ class Release:
         learners = [f"learner-{number}" for number in range(1, MEMBERS) if has_observers]
         for port, learner in enumerate(learners, 2):
             self.start(learner, "auto", port, *options)
-        until("the learners serve", lambda: all(self.answers(learner, ["status"], '"is":"learner"') for learner in learners))
+        until(
+            "the learners serve",
+            lambda: all(
+                self.answers(learner, ["status"], '"is":"learner"') for learner in learners
+            ),
+        )
         if has_observers:
             self.start("observer", "auto", MEMBERS + 1, *options)
-            until("there is an observer", lambda: self.answers("observer", ["status"], '"is":"observer"'))
+            until(
+                "there is an observer",
+                lambda: self.answers("observer", ["status"], '"is":"observer"'),
+            )
         self.fill("replica", ["observer"] if self.version >= (0, 1, 5) else [])
         if has_observers:
-            until("the observer has all keys", lambda: self.ctl("observer", "state") == self.ctl("replica", "state"))
+            until(
+                "the observer has all keys",
+                lambda: self.ctl("observer", "state") == self.ctl("replica", "state"),
+            )
             assert self.answers("observer", ["status"], '"is":"observer"')
             self.stop("observer")
             self.keep("observer")

@@ -1,7 +1,8 @@
-//! The laboratory: all scenarios of the demo, and all benchmarks. `cargo demo` and `cargo lab` run it.
+//! The laboratory: all scenarios of the demo, and all benchmarks. `cargo demo` and `cargo lab` run
+//! it.
 //!
-//! It is the command with a larger `demo` and `bench`, so a trial needs only this program. The library of the
-//! command has what both share.
+//! It is the command with a larger `demo` and `bench`, so a trial needs only this program. The
+//! library of the command has what both share.
 
 mod bench;
 mod demo;
@@ -89,17 +90,23 @@ mod tests {
     #[test]
     fn the_manual_names_every_option() {
         fn check(command: &clap::Command, page: &str) {
-            for arg in command.get_arguments().filter(|arg| !arg.is_hide_set() && !arg.is_global_set()) {
+            for arg in
+                command.get_arguments().filter(|arg| !arg.is_hide_set() && !arg.is_global_set())
+            {
                 let option = format!("--{}", arg.get_long().expect("an option"));
                 let is_named = page.split([' ', '`']).any(|word| word == option);
                 assert!(is_named, "tools.md lacks {} {option}", command.get_name());
             }
-            for subcommand in command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()) {
+            for subcommand in
+                command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set())
+            {
                 check(subcommand, page);
             }
         }
-        let page =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/internals/tools.md"));
+        let page = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/internals/tools.md"
+        ));
         let page = page.expect("the manual");
         for name in ["demo", "failover", "bench"] {
             check(Args::command().find_subcommand(name).expect(name), &page);

@@ -1,4 +1,5 @@
-//! `demo` and `failover`, as their users run them: whole clusters of processes, with faults, and a check of the history.
+//! `demo` and `failover`, as their users run them: whole clusters of processes, with faults, and a
+//! check of the history.
 #![cfg(unix)]
 
 use std::fs::File;
@@ -25,7 +26,8 @@ fn alone() -> MutexGuard<'static, ()> {
 }
 
 fn start(args: &[&str]) -> Process {
-    Process::start_piped(Command::new(env!("CARGO_BIN_EXE_diskeyval-lab")).args(args)).expect("a process")
+    Process::start_piped(Command::new(env!("CARGO_BIN_EXE_diskeyval-lab")).args(args))
+        .expect("a process")
 }
 
 /// What a command said, and with which code it ended.
@@ -42,8 +44,10 @@ impl Done {
 
     /// The figures in the last line.
     fn figures(&self) -> Value {
-        let last = self.stdout.lines().last().unwrap_or_else(|| panic!("no report: {}", self.stderr));
-        serde_json::from_str(last).unwrap_or_else(|error| panic!("{error}: {}\n{}", self.stdout, self.stderr))
+        let last =
+            self.stdout.lines().last().unwrap_or_else(|| panic!("no report: {}", self.stderr));
+        serde_json::from_str(last)
+            .unwrap_or_else(|error| panic!("{error}: {}\n{}", self.stdout, self.stderr))
     }
 
     /// The same, where the history keeps all guarantees.
@@ -141,7 +145,11 @@ fn a_demo_whose_node_ends_unexpectedly_ends_with_that_verdict() {
     kill_process(children_of(process.id())[0], Signal::KILL).expect("killed");
     let done = finish(process);
     assert_eq!(done.code, Some(1), "{}", done.stderr);
-    assert!(done.stdout.lines().last().is_some_and(|line| line.starts_with("FAILED: ")), "{}", done.stdout);
+    assert!(
+        done.stdout.lines().last().is_some_and(|line| line.starts_with("FAILED: ")),
+        "{}",
+        done.stdout
+    );
 }
 
 #[test]
@@ -205,8 +213,11 @@ fn is_alive(pid: Pid) -> bool {
     if rustix::process::test_kill_process(pid).is_err() {
         return false;
     }
-    let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
-    stat.rsplit(')').next().is_some_and(|rest| !rest.trim_start().starts_with(['Z', 'X']) && !rest.is_empty())
+    let stat =
+        std::fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
+    stat.rsplit(')')
+        .next()
+        .is_some_and(|rest| !rest.trim_start().starts_with(['Z', 'X']) && !rest.is_empty())
 }
 
 #[cfg(target_os = "linux")]
@@ -223,18 +234,21 @@ fn a_killed_leader_is_replaced_in_time_and_nothing_is_lost() {
     let figures = done.clean_figures();
     assert_eq!(figures["rounds"].as_u64(), Some(1), "{figures}");
     assert!(figures["median_ms"].as_f64() > Some(0.0), "{figures}");
-    // Whether the aim is met is up to the machine, but the exit code has to say the same as the figures.
+    // Whether the aim is met is up to the machine, but the exit code has to say the same as the
+    // figures.
     let expected = if figures["within_limits"] == true { 0 } else { 1 };
     assert_eq!(done.code, Some(expected), "{figures}\n{}", done.stderr);
 }
 
-/// Each node in turn forgets everything, is taken in again, and nothing that was acknowledged is lost.
+/// Each node in turn forgets everything, is taken in again, and nothing that was acknowledged is
+/// lost.
 #[cfg(unix)]
 #[test]
 fn a_rolling_restart_in_memory_loses_nothing() {
     let _alone = alone();
     let kills = ["--kills", "--disturb-every", "1", "--disturb-for", "200"];
-    let done = finish(start(&[&["demo", "--json", "--seconds", "8", "--memory"], &kills[..]].concat()));
+    let done =
+        finish(start(&[&["demo", "--json", "--seconds", "8", "--memory"], &kills[..]].concat()));
     done.has_succeeded();
     let figures = done.clean_figures();
     assert!(figures["disturbances"].as_u64() > Some(1), "{figures}\n{}", done.stderr);
@@ -248,13 +262,20 @@ fn members_come_and_go_under_load_and_nothing_is_lost() {
     let done = finish(start(&[&["demo", "--json", "--seconds", "15"], &faults[..]].concat()));
     done.has_succeeded();
     let figures = done.clean_figures();
-    for (name, least) in
-        [("grown_and_shrunk", 1), ("member_changes", 6), ("leaders_removed", 1), ("disturbances", 2)]
-    {
+    for (name, least) in [
+        ("grown_and_shrunk", 1),
+        ("member_changes", 6),
+        ("leaders_removed", 1),
+        ("disturbances", 2),
+    ] {
         assert!(figures[name].as_u64() >= Some(least), "{name}: {figures}\n{}", done.stderr);
     }
     assert_eq!(figures["undecided"], 0, "{figures}");
-    assert!(done.stderr.contains("know of their removal and started no elections"), "{}", done.stderr);
+    assert!(
+        done.stderr.contains("know of their removal and started no elections"),
+        "{}",
+        done.stderr
+    );
 }
 
 /// Nodes announce where they listen, and could be met there. Who is cut off must be met nowhere.
@@ -266,7 +287,10 @@ fn a_leader_that_is_cut_off_is_replaced() {
     let cut_off = line_with("is cut off", &mut stderr);
     let name = cut_off.split_whitespace().find(|word| word.starts_with("node-")).expect("a name");
     let next = line_with("node-", &mut stderr);
-    assert!(next.contains(" leads in term") && !next.contains(name.trim_end_matches(',')), "{cut_off}{next}");
+    assert!(
+        next.contains(" leads in term") && !next.contains(name.trim_end_matches(',')),
+        "{cut_off}{next}"
+    );
 }
 
 #[test]

@@ -38,8 +38,8 @@ struct Waiting {
 type HandOver = Box<dyn FnOnce(Value) -> serde_json::Result<()> + Send>;
 
 impl Child {
-    /// Starts a process whose program calls [`requests`](super::requests), which returns `setup` there.
-    /// Passes its reports to `heard`, and `None` at the end.
+    /// Starts a process whose program calls [`requests`](super::requests), which returns `setup`
+    /// there. Passes its reports to `heard`, and `None` at the end.
     ///
     /// # Errors
     /// The program cannot be started.
@@ -67,8 +67,8 @@ impl Child {
         Ok(child)
     }
 
-    /// Sends a request. The returned channel receives the answer. If the process ends before, the channel is
-    /// closed without one.
+    /// Sends a request. The returned channel receives the answer. If the process ends before, the
+    /// channel is closed without one.
     pub fn ask<A: DeserializeOwned + Send + 'static>(&self, what: &impl Serialize) -> Receiver<A> {
         let (sender, answer) = mpsc::channel();
         let mut waiting = lock(&self.waiting);
@@ -100,15 +100,15 @@ impl Child {
         lock(&self.process)
     }
 
-    /// Kills the process without warning. Returns when it has ended, and `heard` has received all its
-    /// reports.
+    /// Kills the process without warning. Returns when it has ended, and `heard` has received all
+    /// its reports.
     pub fn kill(&self) {
         self.process().kill();
         let _ended = lock(&self.end).recv();
     }
 
-    /// Waits until the process has ended by itself, and `heard` has received all its reports. Returns `None`
-    /// if that takes longer than `limit`.
+    /// Waits until the process has ended by itself, and `heard` has received all its reports.
+    /// Returns `None` if that takes longer than `limit`.
     pub fn wait(&self, limit: Duration) -> Option<ExitStatus> {
         match lock(&self.end).recv_timeout(limit) {
             Err(RecvTimeoutError::Timeout) => None,
@@ -135,7 +135,8 @@ fn read<E: DeserializeOwned>(
     let mut line = Vec::new();
     let mut understood = Ok(());
     // A killed process may leave an incomplete last line.
-    while understood.is_ok() && output.read_until(b'\n', &mut line).is_ok() && line.ends_with(b"\n") {
+    while understood.is_ok() && output.read_until(b'\n', &mut line).is_ok() && line.ends_with(b"\n")
+    {
         understood = serde_json::from_slice(&line).and_then(|line| match line {
             Line::Event(event) => {
                 heard(Some(event));
@@ -157,7 +158,9 @@ fn read<E: DeserializeOwned>(
     drop(waiting);
     if let Err(error) = understood {
         let line = String::from_utf8_lossy(&line);
-        panic!("the standard output of a child is for lines to its parent alone: {error}: {line:.200}");
+        panic!(
+            "the standard output of a child is for lines to its parent alone: {error}: {line:.200}"
+        );
     }
 }
 

@@ -10,8 +10,8 @@ use diskeyval_core::{Address, Config, NodeId, Peer, Tls};
 
 use super::{Proxies, lock};
 
-/// No process listens at this address. Peers also dial the address that a node announces, and a real one
-/// would bypass the proxies.
+/// No process listens at this address. Peers also dial the address that a node announces, and a
+/// real one would bypass the proxies.
 const NOWHERE: (&str, u16) = ("127.0.0.1", 1);
 
 /// The addresses of a cluster's nodes before they run.
@@ -25,8 +25,8 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Assigns an address to each node, and gives it the addresses of all others: those of proxies if
-    /// `is_proxied`.
+    /// Assigns an address to each node, and gives it the addresses of all others: those of proxies
+    /// if `is_proxied`.
     ///
     /// # Errors
     /// The proxies cannot be started.
@@ -52,8 +52,8 @@ impl Layout {
     }
 }
 
-/// Held while a process is started. Until the new process executes its program, it has copies of all sockets
-/// of this one, so a socket that is closed meanwhile stays in use.
+/// Held while a process is started. Until the new process executes its program, it has copies of
+/// all sockets of this one, so a socket that is closed meanwhile stays in use.
 pub(super) static STARTING: Mutex<()> = Mutex::new(());
 
 /// Closes a listener, so that its address is free.
@@ -62,8 +62,9 @@ pub fn release(listener: TcpListener) {
     drop(listener);
 }
 
-/// The ports that are given out. Systems use none of them for outgoing connections (from 32768 or 49152). Otherwise a
-/// connection could take a port before its node starts, or while the node is down.
+/// The ports that are given out. Systems use none of them for outgoing connections (from 32768 or
+/// 49152). Otherwise a connection could take a port before its node starts, or while the node is
+/// down.
 const PORTS: Range<u16> = 10_000..30_000;
 
 /// The number of ports that a process reserves at once.
@@ -72,7 +73,8 @@ const BLOCK: u16 = 100;
 /// Ports that no other process takes from [`free_address`] while this value lives.
 struct Block {
     unused: Range<u16>,
-    /// Bound to the first port. The system lets only one process do that, and UDP is in the way of no node.
+    /// Bound to the first port. The system lets only one process do that, and UDP is in the way of
+    /// no node.
     _reservation: UdpSocket,
 }
 
@@ -80,17 +82,20 @@ impl Block {
     /// Reserves the first block that is not reserved, searching from the block with this number on.
     fn reserve(first: u32) -> Option<Block> {
         let starts = PORTS.step_by(BLOCK.into());
-        starts.clone().cycle().skip(first as usize % starts.len()).take(starts.len()).find_map(|start| {
-            let reservation = UdpSocket::bind((Ipv4Addr::LOCALHOST, start)).ok()?;
-            Some(Block { unused: start..start + BLOCK, _reservation: reservation })
-        })
+        starts.clone().cycle().skip(first as usize % starts.len()).take(starts.len()).find_map(
+            |start| {
+                let reservation = UdpSocket::bind((Ipv4Addr::LOCALHOST, start)).ok()?;
+                Some(Block { unused: start..start + BLOCK, _reservation: reservation })
+            },
+        )
     }
 }
 
 /// The blocks of this process.
 static BLOCKS: Mutex<Vec<Block>> = Mutex::new(Vec::new());
 
-/// Returns the number of file descriptors that reserve ports. They stay open until the process ends.
+/// Returns the number of file descriptors that reserve ports. They stay open until the process
+/// ends.
 pub fn reservations() -> usize {
     lock(&BLOCKS).len()
 }
@@ -103,7 +108,9 @@ pub fn free_address() -> SocketAddr {
     let mut blocks = lock(&BLOCKS);
     loop {
         let Some(port) = blocks.last_mut().and_then(|block| block.unused.next()) else {
-            blocks.push(Block::reserve(process::id()).expect("a free port between 10,000 and 30,000"));
+            blocks.push(
+                Block::reserve(process::id()).expect("a free port between 10,000 and 30,000"),
+            );
             continue;
         };
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));

@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 //!
-//! A [`Process`] is any program. A [`Child`] is one that takes requests from its parent. A [`Layout`] gives
-//! the nodes of a cluster their addresses, with [`Proxies`] between any two.
+//! A [`Process`] is any program. A [`Child`] is one that takes requests from its parent. A
+//! [`Layout`] gives the nodes of a cluster their addresses, with [`Proxies`] between any two.
 //!
 //! ```text
 //!  parent                                                  child: a process for each node

@@ -1,5 +1,5 @@
-//! The connection of a child process to its parent: requests come from standard input, and answers go to
-//! standard output. Each line is one JSON value.
+//! The connection of a child process to its parent: requests come from standard input, and answers
+//! go to standard output. Each line is one JSON value.
 
 use std::io::{self, Write};
 use std::process;
@@ -27,8 +27,8 @@ pub(super) enum Line<A, E> {
     Event(E),
 }
 
-/// Returns the setup that the parent has sent, and a channel with its requests. When the parent ends, this
-/// process exits at once.
+/// Returns the setup that the parent has sent, and a channel with its requests. When the parent
+/// ends, this process exits at once.
 ///
 /// # Errors
 /// The parent has sent nothing, or something invalid.
@@ -39,12 +39,14 @@ where
 {
     let mut line = String::new();
     io::stdin().read_line(&mut line).map_err(|error| error.to_string())?;
-    let setup = serde_json::from_str(&line).map_err(|error| format!("no line of a parent: {error}"))?;
+    let setup =
+        serde_json::from_str(&line).map_err(|error| format!("no line of a parent: {error}"))?;
     let (sender, requests) = mpsc::channel();
     let read = move || {
         for line in io::stdin().lines().map_while(Result::ok) {
             match serde_json::from_str(&line) {
-                // If this process no longer receives requests, it still has to notice the end of its parent.
+                // If this process no longer receives requests, it still has to notice the end of
+                // its parent.
                 Ok(request) => {
                     let _ = sender.send(request);
                 }
@@ -56,7 +58,10 @@ where
         }
         process::exit(1)
     };
-    thread::Builder::new().name("requests".into()).spawn(read).map_err(|error| error.to_string())?;
+    thread::Builder::new()
+        .name("requests".into())
+        .spawn(read)
+        .map_err(|error| error.to_string())?;
     Ok((setup, requests))
 }
 

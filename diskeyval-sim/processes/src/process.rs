@@ -13,7 +13,8 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use crate::layout::STARTING;
 use crate::lock;
 
-/// The interval between looks at a process that is to end. The standard library cannot wait with a limit.
+/// The interval between looks at a process that is to end. The standard library cannot wait with a
+/// limit.
 const LOOK: Duration = Duration::from_millis(5);
 
 /// A child process. Dropping this value kills it, so a test that fails leaves no process.
@@ -79,8 +80,8 @@ impl Process {
         }
     }
 
-    /// Writes `input` to its stdin and closes that, reads its other pipes to their ends, and waits for the
-    /// process. Returns `None`, and kills it, if that takes longer than `limit`.
+    /// Writes `input` to its stdin and closes that, reads its other pipes to their ends, and waits
+    /// for the process. Returns `None`, and kills it, if that takes longer than `limit`.
     pub fn finish(mut self, input: &[u8], limit: Duration) -> Option<Output> {
         let began = Instant::now();
         let left = || limit.saturating_sub(began.elapsed());
@@ -139,9 +140,9 @@ fn read_all(pipe: Option<impl Read + Send + 'static>) -> Receiver<Vec<u8>> {
     receiver
 }
 
-/// Ends this process together with its parent, even while its threads are frozen. The signal depends on the
-/// thread that started the process, which is the main thread. If the parent has ended before, the end of
-/// the orders shows that.
+/// Ends this process together with its parent, even while its threads are frozen. The signal
+/// depends on the thread that started the process, which is the main thread. If the parent has
+/// ended before, the end of the orders shows that.
 #[cfg(any(target_os = "linux", target_os = "android", target_os = "freebsd"))]
 pub fn end_with_parent() -> io::Result<()> {
     Ok(rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?)
@@ -166,7 +167,9 @@ mod tests {
     #[test]
     fn more_than_a_pipe_holds_passes_in_all_directions() {
         let input = vec![b'x'; 1 << 20];
-        let done = shell("head -c 200000 /dev/zero >&2; cat; exit 3").finish(&input, AGES).expect("it ends");
+        let done = shell("head -c 200000 /dev/zero >&2; cat; exit 3")
+            .finish(&input, AGES)
+            .expect("it ends");
         assert_eq!((done.status.code(), done.stderr.len()), (Some(3), 200_000));
         assert!(done.stdout == input);
     }

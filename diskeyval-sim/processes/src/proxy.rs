@@ -1,5 +1,5 @@
-//! Proxies between the nodes. Each node dials each other one through its own proxy, which can cut, stall, delay and
-//! split the connection.
+//! Proxies between the nodes. Each node dials each other one through its own proxy, which can cut,
+//! stall, delay and split the connection.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -31,8 +31,8 @@ pub enum Passage {
     /// A limited number of bytes of each connection, which is then cut. The limit differs between
     /// connections.
     Brittle,
-    /// Nothing, without closing connections. The proxy does not read either, so senders are blocked in the
-    /// end. Data in transit arrives once the proxy is open again.
+    /// Nothing, without closing connections. The proxy does not read either, so senders are blocked
+    /// in the end. Data in transit arrives once the proxy is open again.
     Held,
     /// Nothing: connections are closed, and new ones are closed at once.
     Severed,
@@ -84,7 +84,8 @@ impl Proxies {
         self.lines.iter().for_each(|line| line.gate.set(passage));
     }
 
-    /// Holds each piece of data back for this time, in each direction. What arrives meanwhile waits, so it takes up to twice as long.
+    /// Holds each piece of data back for this time, in each direction. What arrives meanwhile
+    /// waits, so it takes up to twice as long.
     pub fn set_delay(&self, delay: Duration) {
         self.lines.iter().for_each(|line| line.gate.lock().delay = delay);
     }
@@ -105,8 +106,8 @@ impl Drop for Proxies {
         for line in &self.lines {
             line.gate.set(Passage::Severed);
             line.gate.lock().over = true;
-            // A connection makes the accepting thread check whether to end. If it has ended already, the
-            // error does not matter.
+            // A connection makes the accepting thread check whether to end. If it has ended
+            // already, the error does not matter.
             let _ = TcpStream::connect(line.address);
         }
     }
@@ -136,8 +137,8 @@ struct Connection {
 /// The limit in the mode `Brittle` is below this: enough for a handshake and some frames.
 const BRITTLE: u64 = 6000;
 
-/// How long to wait until the receiver has read a single byte. On a busy machine, each byte may take
-/// milliseconds, and thousands of them longer than a handshake may take.
+/// How long to wait until the receiver has read a single byte. On a busy machine, each byte may
+/// take milliseconds, and thousands of them longer than a handshake may take.
 const PATIENCE: Duration = Duration::from_millis(20);
 
 impl Default for Gate {
@@ -172,8 +173,8 @@ impl Gate {
         }
     }
 
-    /// Waits while the proxy is stalled. Returns how many of these bytes may pass, and whether one at a time;
-    /// `None` if the connection is closed.
+    /// Waits while the proxy is stalled. Returns how many of these bytes may pass, and whether one
+    /// at a time; `None` if the connection is closed.
     fn pass(&self, connection: u64, bytes: usize) -> Option<(usize, bool)> {
         let mut inside = self.lock();
         loop {
@@ -182,7 +183,8 @@ impl Gate {
                 Passage::Torn => return Some((bytes, true)),
                 Passage::Severed => return None,
                 Passage::Brittle => {
-                    let this = inside.connections.iter_mut().find(|one| one.number == connection)?;
+                    let this =
+                        inside.connections.iter_mut().find(|one| one.number == connection)?;
                     let passes = bytes.min(this.left);
                     this.left -= passes;
                     return Some((passes, false));
@@ -226,7 +228,8 @@ fn accept(listener: &TcpListener, target: &Mutex<SocketAddr>, gate: &Arc<Gate>) 
         let gate = gate.clone();
         let target = *target.lock().unwrap_or_else(PoisonError::into_inner);
         // If this fails, the connection ends, and the node dials again.
-        let _ = thread::Builder::new().name("proxied".into()).spawn(move || carry(near, target, &gate));
+        let _ =
+            thread::Builder::new().name("proxied".into()).spawn(move || carry(near, target, &gate));
     }
 }
 

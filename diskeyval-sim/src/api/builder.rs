@@ -32,12 +32,12 @@ pub use outcome::{Hunted, Outcome};
 
 /// A simulation of your own program on a whole cluster: how many nodes, which faults, for how long.
 ///
-/// The program implements [`Program`]. Its nodes are real engines. Time, network, disks and clocks are
-/// simulated, and the seed determines everything that happens to them. The program checks its own invariants,
-/// and the simulator checks those of the store.
+/// The program implements [`Program`]. Its nodes are real engines. Time, network, disks and clocks
+/// are simulated, and the seed determines everything that happens to them. The program checks its
+/// own invariants, and the simulator checks those of the store.
 ///
-/// A counter that each node increments: it reads the number, and writes the next one. This is wrong, since
-/// two nodes may read the same number. The simulator finds the error:
+/// A counter that each node increments: it reads the number, and writes the next one. This is
+/// wrong, since two nodes may read the same number. The simulator finds the error:
 ///
 /// ```
 /// use std::time::Duration;
@@ -158,23 +158,30 @@ impl fmt::Display for Impossible {
             Impossible::Nodes(nodes) => {
                 write!(
                     f,
-                    "{nodes} nodes are no cluster: take 1 to {MAX_MEMBERS}, or let each seed draw it; with discovery, take 3 to {MAX_REPLICAS}"
+                    "{nodes} nodes are no cluster: take 1 to {MAX_MEMBERS}, or let each seed draw \
+                     it; with discovery, take 3 to {MAX_REPLICAS}"
                 )
             }
             Impossible::Time(time) => {
-                write!(f, "a run cannot be hostile for {time:?}: take more than nothing and at most a day")
+                write!(
+                    f,
+                    "a run cannot be hostile for {time:?}: take more than nothing and at most a \
+                     day"
+                )
             }
             Impossible::RoundTrip(one, other, time) => {
                 write!(
                     f,
-                    "the nodes {one} and {other} cannot have a round trip of {time:?}: set `nodes` without discovery, name two of them, \
-                     counted from 0, and take at most {LONGEST_ROUND_TRIP:?}"
+                    "the nodes {one} and {other} cannot have a round trip of {time:?}: set \
+                     `nodes` without discovery, name two of them, counted from 0, and take at \
+                     most {LONGEST_ROUND_TRIP:?}"
                 )
             }
             Impossible::Seeds(Range { start, end }) => {
                 write!(
                     f,
-                    "there is no seed in {start}..{end}: the second number must be the larger, as in 0..100"
+                    "there is no seed in {start}..{end}: the second number must be the larger, as \
+                     in 0..100"
                 )
             }
             Impossible::Plan(why) => write!(f, "the plan cannot be carried out: {why}"),
@@ -193,13 +200,15 @@ const CHECKED_SEEDS: u64 = 16;
 /// The most replicas with discovery.
 const MAX_REPLICAS: usize = 40;
 
-/// A run fails if so many calls are invalid, and no write is accepted. A test of a refusal makes fewer.
+/// A run fails if so many calls are invalid, and no write is accepted. A test of a refusal makes
+/// fewer.
 const MANY_MISTAKES: u64 = 20;
 
 /// The longest possible fault phase.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
-/// The longest election timeout that the other timeouts of simulated nodes allow, and the round trip that leaves elections enough time.
+/// The longest election timeout that the other timeouts of simulated nodes allow, and the round
+/// trip that leaves elections enough time.
 const LONGEST_ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 const LONGEST_ROUND_TRIP: Duration = Duration::from_millis(500);
 
@@ -210,20 +219,22 @@ impl Builder {
         self
     }
 
-    /// Lets all runs have discovery, or none. The nodes are then replicas with drawn ids and temporary directories, and a rollout replaces
-    /// all of them during the faults.
+    /// Lets all runs have discovery, or none. The nodes are then replicas with drawn ids and
+    /// temporary directories, and a rollout replaces all of them during the faults.
     ///
-    /// By default, every fifth seed of a [`Test`](crate::testing::Test) has discovery, unless nodes or faults are set.
+    /// By default, every fifth seed of a [`Test`](crate::testing::Test) has discovery, unless nodes
+    /// or faults are set.
     pub fn discovery(mut self, wanted: bool) -> Builder {
         self.sim.discovery = Some(wanted);
         self
     }
 
-    /// Puts two nodes in different places: each round trip between them takes `time` longer, up to 500 ms, also after the faults. Nodes
-    /// count from 0, so `n1` is 0. This needs [`nodes`](Builder::nodes), and no discovery.
+    /// Puts two nodes in different places: each round trip between them takes `time` longer, up to
+    /// 500 ms, also after the faults. Nodes count from 0, so `n1` is 0. This needs
+    /// [`nodes`](Builder::nodes), and no discovery.
     ///
-    /// The election timeout becomes ten times the longest round trip, as the manual advises, but at most 2 s. A remote client is in the
-    /// place of the node that it uses.
+    /// The election timeout becomes ten times the longest round trip, as the manual advises, but at
+    /// most 2 s. A remote client is in the place of the node that it uses.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -238,40 +249,44 @@ impl Builder {
 
     /// Sets the kinds of faults: every seed has all of these, and no others. The list may be empty.
     ///
-    /// [`Fault::Freeze`] is also aimed at the holders of locks and leases, and [`Fault::Isolate`] at holders and at writes in flight.
-    /// Further faults for programs come with `Freeze`, `Crash`, `Stop`, `LostClients` and `ClockStep`: the manual has the table.
+    /// [`Fault::Freeze`] is also aimed at the holders of locks and leases, and [`Fault::Isolate`]
+    /// at holders and at writes in flight. Further faults for programs come with `Freeze`, `Crash`,
+    /// `Stop`, `LostClients` and `ClockStep`: the manual has the table.
     pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Builder {
         self.sim.wishes.faults = Some(faults.into_iter().collect());
         self
     }
 
-    /// Sets how long there are faults, in simulated time. After that, a majority is undisturbed, and the run
-    /// continues until the cluster has settled and the program is done. A fault that is aimed at a holder lasts until its
-    /// lock has expired, and prolongs this time.
+    /// Sets how long there are faults, in simulated time. After that, a majority is undisturbed,
+    /// and the run continues until the cluster has settled and the program is done. A fault that is
+    /// aimed at a holder lasts until its lock has expired, and prolongs this time.
     pub fn time(mut self, time: Duration) -> Builder {
         self.sim.wishes.hostile = Some(time);
         self
     }
 
-    /// Sets the longest time of a fault that is not aimed; the default is 15 s. Many seeds have a pause or cut of at least half
-    /// this time, which ends with the faults at the latest.
+    /// Sets the longest time of a fault that is not aimed; the default is 15 s. Many seeds have a
+    /// pause or cut of at least half this time, which ends with the faults at the latest.
     pub fn longest_fault(mut self, longest: Duration) -> Builder {
         self.sim.longest_fault = longest.min(LONGEST);
         self
     }
 
-    /// Lets some seeds have a time in which most writes of new keys end as `Refusal::OutOfMemory`. This is off by default, since a
-    /// full quota needs an operator.
+    /// Lets some seeds have a time in which most writes of new keys end as `Refusal::OutOfMemory`.
+    /// This is off by default, since a full quota needs an operator.
     pub fn full_quota(mut self, wanted: bool) -> Builder {
         self.sim.full_quota = wanted;
         self
     }
 
-    /// Sets how long the program may take after the faults, before the run fails with the rule `P1`. The default is 60 s.
+    /// Sets how long the program may take after the faults, before the run fails with the rule
+    /// `P1`. The default is 60 s.
     ///
-    /// While a [`Test`](crate::testing::Test) sleeps for 30 s or more at once, its time does not count, for up to 65 minutes in all.
+    /// While a [`Test`](crate::testing::Test) sleeps for 30 s or more at once, its time does not
+    /// count, for up to 65 minutes in all.
     pub fn patience(mut self, patience: Duration) -> Builder {
-        self.sim.patience.0 = u32::try_from(patience.as_millis().div_ceil(1000)).unwrap_or(u32::MAX);
+        self.sim.patience.0 =
+            u32::try_from(patience.as_millis().div_ceil(1000)).unwrap_or(u32::MAX);
         self
     }
 
@@ -281,22 +296,23 @@ impl Builder {
         self
     }
 
-    /// Ignores violations of these rules of the store or the program: `S11`, for example. A violation of a
-    /// rule about how soon things happen (`V1` to `V6`, `P1`) ends the run even if it is ignored.
+    /// Ignores violations of these rules of the store or the program: `S11`, for example. A
+    /// violation of a rule about how soon things happen (`V1` to `V6`, `P1`) ends the run even if
+    /// it is ignored.
     pub fn without(mut self, rules: impl IntoIterator<Item = &'static str>) -> Builder {
         self.sim.off.extend(rules);
         self
     }
 
-    /// Includes the requests of the standard clients in the plan, and passes them to [`Program::planned`]: a
-    /// workload that is drawn from the seed, and shrinks with it.
+    /// Includes the requests of the standard clients in the plan, and passes them
+    /// to [`Program::planned`]: a workload that is drawn from the seed, and shrinks with it.
     pub fn planned_asks(mut self, wanted: bool) -> Builder {
         self.sim.planned_asks = wanted;
         self
     }
 
-    /// Records all events, for [`Outcome::trace`] and [`Outcome::html`]. [`Sim::hunt`] does this for the seed
-    /// that fails, at no cost for the others.
+    /// Records all events, for [`Outcome::trace`] and [`Outcome::html`]. [`Sim::hunt`] does this
+    /// for the seed that fails, at no cost for the others.
     pub fn trace(mut self, wanted: bool) -> Builder {
         self.sim.trace = wanted;
         self
@@ -314,7 +330,8 @@ impl Builder {
     /// [`Impossible`] nodes or times.
     pub fn build(self) -> Result<Sim, Impossible> {
         let Wishes { nodes, hostile, .. } = self.sim.wishes;
-        let possible = if self.sim.discovery == Some(true) { 3..=MAX_REPLICAS } else { 1..=MAX_MEMBERS };
+        let possible =
+            if self.sim.discovery == Some(true) { 3..=MAX_REPLICAS } else { 1..=MAX_MEMBERS };
         if let Some(nodes) = nodes.filter(|nodes| !possible.contains(nodes)) {
             return Err(Impossible::Nodes(nodes));
         }
@@ -373,13 +390,15 @@ impl Sim {
     }
 
     fn plan_for(&self, seed: u64, program: &dyn Program) -> Plan {
-        let is_free =
-            self.wishes.nodes.is_none() && self.wishes.faults.is_none() && program.works_with_discovery();
-        Sim { discovery: self.discovery.or(Some(is_free && seed % 5 == 4)), ..self.clone() }.plan(seed)
+        let is_free = self.wishes.nodes.is_none()
+            && self.wishes.faults.is_none()
+            && program.works_with_discovery();
+        Sim { discovery: self.discovery.or(Some(is_free && seed % 5 == 4)), ..self.clone() }
+            .plan(seed)
     }
 
-    /// Returns the plan of a seed. Its text is a schedule file. It suits any program, so it has discovery only if the builder says so;
-    /// [`Outcome::plan`] is the plan that was run.
+    /// Returns the plan of a seed. Its text is a schedule file. It suits any program, so it has
+    /// discovery only if the builder says so; [`Outcome::plan`] is the plan that was run.
     pub fn plan(&self, seed: u64) -> Plan {
         self.draw(&mut Choices::from_seed(seed))
     }
@@ -396,8 +415,12 @@ impl Sim {
     }
 
     fn draw(&self, choices: &mut Choices<'_>) -> Plan {
-        let mut plan =
-            draw_for_program(choices, &self.wishes, self.longest_fault, self.discovery == Some(true));
+        let mut plan = draw_for_program(
+            choices,
+            &self.wishes,
+            self.longest_fault,
+            self.discovery == Some(true),
+        );
         if self.full_quota {
             add_full_quota(&mut plan);
         }
@@ -413,15 +436,17 @@ impl Sim {
         for &(one, other, time) in &self.round_trips {
             // A schedule has whole microseconds.
             let time = Duration::new(time.as_secs(), time.subsec_micros() * 1000);
-            settings.push(ExtraSetting::RoundTrip { between: Place(one), and: Place(other), time }.deed());
+            settings.push(
+                ExtraSetting::RoundTrip { between: Place(one), and: Place(other), time }.deed(),
+            );
             let advised = (time * 10).min(LONGEST_ELECTION_TIMEOUT);
             plan.setting.election_timeout = plan.setting.election_timeout.max(advised);
         }
         plan.deeds.splice(..0, settings);
     }
 
-    /// Runs a plan: one that was shrunk, or read from a schedule file with [`Plan::parse`]. The settings of
-    /// nodes, faults and time are ignored.
+    /// Runs a plan: one that was shrunk, or read from a schedule file with [`Plan::parse`]. The
+    /// settings of nodes, faults and time are ignored.
     ///
     /// # Errors
     /// [`Impossible::Plan`] if the plan contradicts itself.
@@ -443,8 +468,8 @@ impl Sim {
         Ok(self.outcome(plan.setting.noise, plan.clone(), program, checkers))
     }
 
-    /// Runs one seed after the other, each with a fresh program, up to the first that fails. Runs that one
-    /// again to record its events. If the two runs differ, the violation says where.
+    /// Runs one seed after the other, each with a fresh program, up to the first that fails. Runs
+    /// that one again to record its events. If the two runs differ, the violation says where.
     ///
     /// The invariants of the store are checked in every 16th seed, and in the seed that fails.
     ///
@@ -460,7 +485,8 @@ impl Sim {
         }
         let mut hunted = Hunted::default();
         for seed in seeds {
-            let (mut program, mut first, mut second) = (fresh(), Journal::default(), Journal::default());
+            let (mut program, mut first, mut second) =
+                (fresh(), Journal::default(), Journal::default());
             let plan = self.plan_for(seed, &program);
             let quick = Sim { checks_store: seed % CHECKED_SEEDS == 1, ..self.clone() };
             let ran = quick.ran(&plan, &mut program, vec![&mut first], None);
@@ -482,7 +508,9 @@ impl Sim {
                 let is_same = |it: &Violation| it.rule == "P1" && violation.rule == "P1";
                 failure.violation.take_if(|it| is_same(it));
                 let violation = failure.violation.get_or_insert(violation);
-                if let Some(difference) = first.difference(&second).filter(|_| violation.rule != "P2") {
+                if let Some(difference) =
+                    first.difference(&second).filter(|_| violation.rule != "P2")
+                {
                     violation.what += &format!("\n{difference}");
                 }
                 hunted.failure = Some(failure);
@@ -492,8 +520,13 @@ impl Sim {
         Ok(hunted)
     }
 
-    /// Runs a seed twice. If the program makes other calls the second time, returns the first of them, with the likely causes.
-    pub fn difference<P: Program>(&self, seed: u64, mut fresh: impl FnMut() -> P) -> Option<String> {
+    /// Runs a seed twice. If the program makes other calls the second time, returns the first of
+    /// them, with the likely causes.
+    pub fn difference<P: Program>(
+        &self,
+        seed: u64,
+        mut fresh: impl FnMut() -> P,
+    ) -> Option<String> {
         let [first, second] = [(); 2].map(|()| {
             let (mut program, mut journal) = (fresh(), Journal::default());
             self.ran(&self.plan_for(seed, &program), &mut program, vec![&mut journal], None);
@@ -502,18 +535,21 @@ impl Sim {
         first.difference(&second)
     }
 
-    /// Shrinks a plan that fails, as long as it violates the same rule or assertion. Each attempt has a fresh program.
-    /// Returns `None` if the plan does not fail. The progress goes to the standard error stream.
+    /// Shrinks a plan that fails, as long as it violates the same rule or assertion. Each attempt
+    /// has a fresh program. Returns `None` if the plan does not fail. The progress goes to the
+    /// standard error stream.
     pub fn shrink<P: Program>(&self, plan: &Plan, mut fresh: impl FnMut() -> P) -> Option<Shrunk> {
         plan.check().ok()?;
         let first = self.ran(plan, &mut fresh(), Vec::new(), None);
         let violation = first.violation.as_ref()?;
         let sim = self.to_repeat(violation, &first.coverage.calls);
-        causes::shrink(plan, first, self.tries, |plan| sim.ran(plan, &mut fresh(), Vec::new(), None))
+        causes::shrink(plan, first, self.tries, |plan| {
+            sim.ran(plan, &mut fresh(), Vec::new(), None)
+        })
     }
 
-    /// For tests: runs all seeds. If one fails, shrinks it and panics with everything that is needed to
-    /// reproduce it.
+    /// For tests: runs all seeds. If one fails, shrinks it and panics with everything that is
+    /// needed to reproduce it.
     ///
     /// # Panics
     /// If a seed fails, or there is none.
@@ -523,9 +559,11 @@ impl Sim {
             Ok(Hunted { failure: None, .. }) => {}
             Ok(Hunted { failure: Some(failure), .. }) => {
                 // No fault causes P2 and P3, and a seed that does not repeat cannot be shrunk.
-                let is_of_faults =
-                    |it: &Violation| !["P2", "P3"].contains(&it.rule) && !it.what.contains(journal::DIFFERS);
-                let Some(violation) = failure.violation.as_ref().filter(|it| is_of_faults(it)) else {
+                let is_of_faults = |it: &Violation| {
+                    !["P2", "P3"].contains(&it.rule) && !it.what.contains(journal::DIFFERS)
+                };
+                let Some(violation) = failure.violation.as_ref().filter(|it| is_of_faults(it))
+                else {
                     panic!("{failure}")
                 };
                 progress::show(&failure.to_string());
@@ -537,8 +575,10 @@ impl Sim {
                     panic!("{failure}")
                 };
                 panic!(
-                    "seed {seed}: violated: {violation}\n\n{needs} That is the run of the smallest schedule that was found:\n\n{plan}\n\
-                     To see it again: Plan::parse of the schedule and Sim::run_plan. Sim::run_seed({seed}, …) repeats the first failure.",
+                    "seed {seed}: violated: {violation}\n\n{needs} That is the run of the \
+                     smallest schedule that was found:\n\n{plan}\nTo see it again: Plan::parse of \
+                     the schedule and Sim::run_plan. Sim::run_seed({seed}, …) repeats the first \
+                     failure.",
                     needs = causes::describe(&plan, tried >= self.tries / 2),
                     seed = failure.seed
                 )
@@ -571,7 +611,10 @@ impl Sim {
         let (awake, asleep) = self.patience;
         plan.deeds.splice(
             ..0,
-            [ExtraSetting::DefaultLimits {}.deed(), ExtraSetting::Patience { awake, asleep }.deed()],
+            [
+                ExtraSetting::DefaultLimits {}.deed(),
+                ExtraSetting::Patience { awake, asleep }.deed(),
+            ],
         );
         let mut invariants = invariants(plan).without(&self.off);
         let mut story = Story::default();
@@ -591,15 +634,18 @@ impl Sim {
         let is_empty = calls.accepted_writes == 0 && calls.mistakes >= MANY_MISTAKES;
         let mut violation = (ran.violation.or_else(|| program.after_run().err()))
             .or_else(|| {
-                is_empty
-                    .then(|| Violation::new("P3", format!("no write of the program was accepted: {calls}")))
+                is_empty.then(|| {
+                    Violation::new("P3", format!("no write of the program was accepted: {calls}"))
+                })
             })
             .filter(|violation| !self.off.contains(&violation.rule));
-        if let Some(panic) = violation.as_mut().filter(|violation| violation.what.contains("Tokio 1.x")) {
+        if let Some(panic) =
+            violation.as_mut().filter(|violation| violation.what.contains("Tokio 1.x"))
+        {
             panic.what += &format!("\n{TOKIO_REMEDY}");
         }
-        ran.violation =
-            violation.map(|violation| story.explain(violation, Time(0) + ran.simulated, self.marks_causes));
+        ran.violation = violation
+            .map(|violation| story.explain(violation, Time(0) + ran.simulated, self.marks_causes));
         ran
     }
 }

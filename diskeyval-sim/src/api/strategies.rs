@@ -1,9 +1,10 @@
-//! Strategies for [`proptest`]: plans are drawn as in a hunt, and shrunk as by `sim shrink`. First large
-//! parts of the faults and requests are left out, then single ones; then the settings are simplified and
-//! faults get shorter.
+//! Strategies for [`proptest`]: plans are drawn as in a hunt, and shrunk as by `sim shrink`. First
+//! large parts of the faults and requests are left out, then single ones; then the settings are
+//! simplified and faults get shorter.
 //!
-//! In the plans of `any::<Plan>()` and [`Sim::plans`], the store keeps all its guarantees: use these for programs. [`plans`] also has
-//! plans in which all disks are damaged, or a second cluster is forced.
+//! In the plans of `any::<Plan>()` and [`Sim::plans`], the store keeps all its guarantees: use
+//! these for programs. [`plans`] also has plans in which all disks are damaged, or a second cluster
+//! is forced.
 //!
 //! ```no_run
 //! use diskeyval_sim::plan::Plan;
@@ -111,7 +112,8 @@ impl Strategy for Deeds {
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Deeds> {
         let Setting { nodes, hostile, .. } = self.setting;
-        let wishes = Wishes { nodes: Some(nodes), hostile: Some(hostile), faults: None, whole: true };
+        let wishes =
+            Wishes { nodes: Some(nodes), hostile: Some(hostile), faults: None, whole: true };
         let PlanTree { smaller } = plans_with(wishes).new_tree(runner)?;
         let plan = Plan { setting: self.setting.clone(), deeds: smaller.best().deeds.clone() };
         Ok(DeedsTree { plans: PlanTree { smaller: Smaller::than(plan).in_its_setting() } })

@@ -34,20 +34,23 @@ use cluster::{Service, Shared};
 /// ```
 ///
 /// # Panics
-/// If the test panics or does not end, or if the store violates a rule. The message has the smallest schedule that does so.
+/// If the test panics or does not end, or if the store violates a rule. The message has the
+/// smallest schedule that does so.
 pub fn test<F: Future<Output = ()> + 'static>(seed: u64, body: impl Fn(Cluster) -> F) {
     let sim = Sim::builder().build().expect("the default settings are possible");
     sim.assert_clean(seed..seed.saturating_add(1), || Test::new(&body));
 }
 
-/// A test as a [`Program`], for a [`Sim`] with options of your own: `sim.assert_clean(0..100, || Test::new(&body))`.
+/// A test as a [`Program`], for a [`Sim`] with options of your own:
+/// `sim.assert_clean(0..100, || Test::new(&body))`.
 pub struct Test {
     shared: Rc<Shared>,
     processes: Processes,
     body: JoinHandle<()>,
     /// The version of the services in the process of each node that is up.
     versions: SmallMap<usize, usize>,
-    /// What runs in the process of each remote client, in one version or two, and the version of its present process.
+    /// What runs in the process of each remote client, in one version or two, and the version of
+    /// its present process.
     clients: SmallMap<u64, (Vec<Service>, usize)>,
     /// A call waits for a leader, and its timer is set.
     is_looking: bool,
@@ -57,7 +60,8 @@ pub struct Test {
 /// How often a call looks for a leader.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// How often the run looks whether the test sleeps, and the shortest sleep that does not count against its time.
+/// How often the run looks whether the test sleeps, and the shortest sleep that does not count
+/// against its time.
 const SECOND: Duration = Duration::from_secs(1);
 const LONG_SLEEP: Duration = Duration::from_secs(30);
 
@@ -71,7 +75,8 @@ impl Test {
         let shared = Rc::new(Shared::new());
         let mut processes = Processes::new(shared.executor.clone());
         let about = NodeInfo::client(NodeId::new("test").expect("a good name"));
-        let outside = processes.begin(Place::Outside, Context::new(about, &Limits::default(), BUDGET));
+        let outside =
+            processes.begin(Place::Outside, Context::new(about, &Limits::default(), BUDGET));
         let cluster = Cluster::new(shared.clone(), outside.handle.clone());
         let body = cluster.spawn_test(body(cluster.clone()));
         shared.executor.spawned.take().into_iter().for_each(|task| outside.start(task));
@@ -81,7 +86,11 @@ impl Test {
 
     /// Lets the test go on, and starts what it has asked for.
     fn go_on(&mut self, hands: &mut Hands<'_, '_>) {
-        if self.processes.get(Place::Outside).is_some_and(|it| it.has_woken_tasks() || it.has_new_timer()) {
+        if self
+            .processes
+            .get(Place::Outside)
+            .is_some_and(|it| it.has_woken_tasks() || it.has_new_timer())
+        {
             self.processes.run(hands, Place::Outside);
         }
         self.start_tasks(hands);
@@ -105,7 +114,8 @@ impl Test {
         let mut asked = self.shared.asked.borrow_mut();
         for (node, version) in &self.versions {
             let Some(process) = self.processes.get(Place::Node(*node)) else { continue };
-            for versions in &asked.services[core::mem::replace(&mut process.services, asked.services.len())..]
+            for versions in
+                &asked.services[core::mem::replace(&mut process.services, asked.services.len())..]
             {
                 process.start(versions[*version % versions.len()](process.handle.clone()));
             }
@@ -114,7 +124,9 @@ impl Test {
             }
         }
         for (number, (versions, version)) in &self.clients {
-            if let Some(process) = self.processes.get(Place::Client(*number)).filter(|it| it.services == 0) {
+            if let Some(process) =
+                self.processes.get(Place::Client(*number)).filter(|it| it.services == 0)
+            {
                 process.services = 1;
                 process.start(versions[*version](process.handle.clone()));
             }
@@ -134,9 +146,11 @@ impl Test {
         }
     }
 
-    /// Tokio does not say whether a task waits for a timer. So the test sleeps while nothing happens to it, and something could.
+    /// Tokio does not say whether a task waits for a timer. So the test sleeps while nothing
+    /// happens to it, and something could.
     fn count_sleep(&mut self, hands: &mut Hands<'_, '_>) {
-        let can_wake = self.processes.get(Place::Outside).is_some_and(|process| process.can_be_woken());
+        let can_wake =
+            self.processes.get(Place::Outside).is_some_and(|process| process.can_be_woken());
         let if_long = |sleep| if sleep >= LONG_SLEEP { sleep } else { Duration::ZERO };
         self.sleeps.present += SECOND;
         if self.shared.test_has_run.take() || !can_wake {
@@ -171,7 +185,11 @@ impl Program for Test {
             return Err(Violation::new("assert", panic));
         }
         self.processes.check()?;
-        self.shared.executor.escape.get().map_or(Ok(()), |(place, what)| Err(not_simulated(place, what)))
+        self.shared
+            .executor
+            .escape
+            .get()
+            .map_or(Ok(()), |(place, what)| Err(not_simulated(place, what)))
     }
 
     fn after_run(&mut self) -> Result<(), Violation> {
@@ -180,13 +198,16 @@ impl Program for Test {
         }
         self.clients.clear();
         self.shared.asked.take();
-        self.processes
-            .end_all()
-            .map_or(Ok(()), |place| Err(not_simulated(place, "a timer or channel outside the simulation")))
+        self.processes.end_all().map_or(Ok(()), |place| {
+            Err(not_simulated(place, "a timer or channel outside the simulation"))
+        })
     }
 
     fn event(&mut self, _: &mut Hands<'_, '_>, node: usize, _: &Event) {
-        self.processes.get(Place::Node(node)).into_iter().for_each(|process| process.look_at_tokio());
+        self.processes
+            .get(Place::Node(node))
+            .into_iter()
+            .for_each(|process| process.look_at_tokio());
     }
 
     fn listens(&self) -> bool {
@@ -206,7 +227,11 @@ impl Program for Test {
     }
 
     fn down(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
-        if self.processes.get(Place::Node(node)).is_some_and(|process| process.has_running_main(hands.now)) {
+        if self
+            .processes
+            .get(Place::Node(node))
+            .is_some_and(|process| process.has_running_main(hands.now))
+        {
             hands.wishes.push(Wish::Narrate(Place::Node(node), "ran no destructor".into()));
         }
         self.processes.end(Place::Node(node));
@@ -223,7 +248,9 @@ impl Program for Test {
         match tag {
             LOOKS => self.is_looking = false,
             SLEEPS => self.count_sleep(hands),
-            _ if self.processes.get(Place::of_timer(tag)).is_none() => self.begin_client(hands, tag),
+            _ if self.processes.get(Place::of_timer(tag)).is_none() => {
+                self.begin_client(hands, tag)
+            }
             _ => self.processes.is_due(hands, Place::of_timer(tag)),
         }
         self.go_on(hands);

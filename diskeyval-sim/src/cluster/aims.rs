@@ -1,7 +1,9 @@
-//! Faults that wait for their moment: a program has just got a lock, or has just sent or committed a write.
+//! Faults that wait for their moment: a program has just got a lock, or has just sent or committed
+//! a write.
 //!
-//! A fault at a drawn time hardly ever hits a few milliseconds under a lock, and ends before the lock does. These last as long as the
-//! program's own time to live or time limit needs, and prolong the fault phase for that.
+//! A fault at a drawn time hardly ever hits a few milliseconds under a lock, and ends before the
+//! lock does. These last as long as the program's own time to live or time limit needs, and prolong
+//! the fault phase for that.
 
 use core::time::Duration;
 
@@ -12,7 +14,8 @@ use super::{Time, Undo, World};
 use crate::schedule::steps::{Action, Aimed, Hit, Holdup, Injection, Step, StepKind};
 use crate::workload::tasks::{Place, changed_keys};
 
-/// So many kinds of keys are told apart. After so long without a write of its kind, a fault takes any.
+/// So many kinds of keys are told apart. After so long without a write of its kind, a fault takes
+/// any.
 const KINDS: usize = 60;
 const WAITS_FOR_KIND: Duration = Duration::from_secs(4);
 
@@ -42,19 +45,24 @@ impl Aim {
     /// Returns the write and what follows, once the moment for that has come.
     fn due(&self) -> Option<(Write, Hit)> {
         match (self.write.filter(|write| write.ticket.is_none())?, self.fault) {
-            (write, Aimed::Writer { hit: hit @ (Hit::Crash { .. } | Hit::Pause { calls: 0 }), .. }) => {
-                Some((write, hit))
-            }
+            (
+                write,
+                Aimed::Writer { hit: hit @ (Hit::Crash { .. } | Hit::Pause { calls: 0 }), .. },
+            ) => Some((write, hit)),
             _ => None,
         }
     }
 }
 
 pub(super) fn is_aimed_at_writer(step: &Step) -> bool {
-    matches!(step.what, StepKind::Fault(Injection { action: Action::Aimed(Aimed::Writer { .. }), .. }))
+    matches!(
+        step.what,
+        StepKind::Fault(Injection { action: Action::Aimed(Aimed::Writer { .. }), .. })
+    )
 }
 
-/// Returns what similar keys share: all up to their last separator or first digit, as in `shop/paid`.
+/// Returns what similar keys share: all up to their last separator or first digit, as in
+/// `shop/paid`.
 fn kind_of(key: &[u8]) -> Vec<u8> {
     let letters = key.split(u8::is_ascii_digit).next().unwrap_or_default();
     letters[..letters.iter().rposition(|byte| b"/:".contains(byte)).unwrap_or(letters.len())].into()
@@ -73,7 +81,9 @@ impl World<'_> {
         let lasting = self.prolong_faults(ttl.saturating_add(ttl / 4), beyond);
         match (place, fault) {
             (_, Aimed::Holder { by: Holdup::Hang, .. }) => self.hang(place, lasting),
-            (Place::Node(node), Aimed::Holder { by: Holdup::Cut, .. }) => self.isolate(node, lasting),
+            (Place::Node(node), Aimed::Holder { by: Holdup::Cut, .. }) => {
+                self.isolate(node, lasting)
+            }
             (Place::Node(node), _) => self.freeze(node, lasting),
             (Place::Client(client), _) => self.silence_client(client, lasting),
             (Place::Outside, _) => {}
@@ -97,7 +107,8 @@ impl World<'_> {
         }
     }
 
-    /// A program has sent a request. Each kind of keys has the same chance, so that frequent writes do not hide rare ones.
+    /// A program has sent a request. Each kind of keys has the same chance, so that frequent writes
+    /// do not hide rare ones.
     pub(super) fn aim_at_writer(&mut self, place: Place, ticket: Ticket, request: &Request) {
         let of_lease = self.life_of_locks(place);
         let Some(kinds) = &mut self.kinds_of_keys else { return };
@@ -109,10 +120,12 @@ impl World<'_> {
             }
             for aim in self.aims.iter_mut().filter(|aim| aim.write.is_none()) {
                 let Aimed::Writer { kind, hit } = aim.fault else { continue };
-                let suits = |(_, has_ttl): &&(_, bool)| *has_ttl || matches!(hit, Hit::Crash { .. });
+                let suits =
+                    |(_, has_ttl): &&(_, bool)| *has_ttl || matches!(hit, Hit::Crash { .. });
                 let wanted = kinds.iter().filter(suits).cycle().nth(kind as usize % KINDS);
                 if wanted == Some(&own) || suits(&&own) && self.now >= aim.since + WAITS_FOR_KIND {
-                    aim.write = Some(Write { place, ticket: Some(ticket), ttl: ttl.unwrap_or_default() });
+                    aim.write =
+                        Some(Write { place, ticket: Some(ticket), ttl: ttl.unwrap_or_default() });
                 }
             }
         }
@@ -126,28 +139,36 @@ impl World<'_> {
         self.plan_hits();
     }
 
-    /// A program is about to get an answer. A fault whose write has had no effect waits for another one.
+    /// A program is about to get an answer. A fault whose write has had no effect waits for another
+    /// one.
     pub(super) fn follow_write(&mut self, ticket: Ticket, answer: &Answer) {
-        for aim in
-            self.aims.iter_mut().filter(|aim| aim.write.is_some_and(|write| write.ticket == Some(ticket)))
+        for aim in self
+            .aims
+            .iter_mut()
+            .filter(|aim| aim.write.is_some_and(|write| write.ticket == Some(ticket)))
         {
             let has_effect = match answer {
-                Answer::Batched(Ok(batch)) => batch.results.iter().any(|result| result.is_applied()),
+                Answer::Batched(Ok(batch)) => {
+                    batch.results.iter().any(|result| result.is_applied())
+                }
                 other => matches!(other, Answer::Written(Ok(_))),
             };
-            aim.write = aim.write.filter(|_| has_effect).map(|write| Write { ticket: None, ..write });
+            aim.write =
+                aim.write.filter(|_| has_effect).map(|write| Write { ticket: None, ..write });
         }
         self.plan_hits();
     }
 
-    /// No process may end in the middle of a step, so the next step hits it, before its node takes another turn.
+    /// No process may end in the middle of a step, so the next step hits it, before its node takes
+    /// another turn.
     fn plan_hits(&mut self) {
         if self.aims.iter().any(|aim| aim.due().is_some()) {
             self.undo_in(Duration::ZERO, Undo::Hit);
         }
     }
 
-    /// Returns `true` if a process is hit before it sees its last answer. A replica with a client sees that answer after its pause.
+    /// Returns `true` if a process is hit before it sees its last answer. A replica with a client
+    /// sees that answer after its pause.
     pub(super) fn is_hit_unaware(&self, place: Place) -> bool {
         self.aims.iter().filter_map(Aim::due).any(|(write, hit)| {
             write.place == place

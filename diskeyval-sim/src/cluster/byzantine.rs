@@ -1,16 +1,16 @@
 //! Byzantine peers: connections that send what no correct node sends.
 //!
-//! They can do what a stolen or misused certificate allows: that of a client, of a node that is not a member,
-//! or of a member under another incarnation. Nothing that they send may have an effect, and a node must close
-//! the connection after an invalid message.
+//! They can do what a stolen or misused certificate allows: that of a client, of a node that is not
+//! a member, or of a member under another incarnation. Nothing that they send may have an effect,
+//! and a node must close the connection after an invalid message.
 
 use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
-    ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, MemberChange, NodeId, Origin, Standing,
-    Status, Term,
+    ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, MemberChange, NodeId, Origin,
+    Standing, Status, Term,
 };
 use diskeyval_proto::inspect::Vitals;
 use diskeyval_proto::inspect::forge::{self, Mask};
@@ -69,12 +69,15 @@ const KINDS: [(Kind, &str); 16] = [
     (Kind::IncarnationWithoutLog, "another incarnation of a member leads without a log"),
     (Kind::FalseClaim, "a non-member claims a later configuration and requests everything"),
     (Kind::CrowdOfOne, "a member opens many connections and sends nothing"),
-    (Kind::SlowClaim, "a non-member claims a later configuration and sends single bytes of a frame"),
+    (
+        Kind::SlowClaim,
+        "a non-member claims a later configuration and sends single bytes of a frame",
+    ),
     (Kind::ClaimWithoutReading, "a non-member claims a later configuration and reads nothing"),
 ];
 
-/// The number of connections in a crowd. It exceeds a node's limits of unauthenticated connections and of
-/// connections from one node.
+/// The number of connections in a crowd. It exceeds a node's limits of unauthenticated connections
+/// and of connections from one node.
 const CROWD: usize = 12;
 
 /// The time within which a node must close the connection after an invalid message.
@@ -88,8 +91,9 @@ impl Kind {
         KINDS[self as usize].1
     }
 
-    /// Returns whether it uses a member's certificate and would have an effect before the bootstrap. Until
-    /// then a member is identified by its name alone, so any process with the certificate is that member.
+    /// Returns whether it uses a member's certificate and would have an effect before the
+    /// bootstrap. Until then a member is identified by its name alone, so any process with the
+    /// certificate is that member.
     fn needs_bootstrap(self) -> bool {
         self.is_other_incarnation() || self == Kind::OtherCluster
     }
@@ -131,19 +135,21 @@ impl World<'_> {
         if !self.is_up(victim) || self.nodes[victim].frozen || other == victim || !met {
             return;
         }
-        // An unbound member slot is taken by any process that has the certificate. (The victim's own binding
-        // may have been lost with its last flush.)
-        // A node whose log has only the genesis (again) gives it up for a cluster that has more.
+        // An unbound member slot is taken by any process that has the certificate. (The victim's
+        // own binding may have been lost with its last flush.) A node whose log has only the
+        // genesis (again) gives it up for a cluster that has more.
         let is_bound = self.engine(victim).is_some_and(|engine| {
             let Status { cluster_id, members, .. } = engine.status();
-            let is_bound =
-                members.iter().any(|member| member.node_id == self.names[other] && member.seat.is_some());
+            let is_bound = members
+                .iter()
+                .any(|member| member.node_id == self.names[other] && member.seat.is_some());
             cluster_id.is_some() && is_bound
         });
         let founded = is_bound
             && (0..self.nodes.len())
                 .all(|node| self.nodes[node].was_member || self.nodes[node].has_damaged_disk);
-        // A member that is added again is bound to the first process that comes with its certificate.
+        // A member that is added again is bound to the first process that comes with its
+        // certificate.
         let may_be_announced = self.setting.reshape.is_some() && kind.is_other_incarnation();
         if kind.needs_bootstrap() && !founded || may_be_announced {
             return;
@@ -158,7 +164,9 @@ impl World<'_> {
         // The limit of connections is checked after every step.
         for nth in 0..if kind.is_crowd() { CROWD } else { 1 } {
             let who = match kind {
-                Kind::Crowd => Identity::Node(NodeId::new(&format!("stranger-{nth}")).expect("a good name")),
+                Kind::Crowd => {
+                    Identity::Node(NodeId::new(&format!("stranger-{nth}")).expect("a good name"))
+                }
                 _ => who.clone(),
             };
             self.add_byzantine_peer(kind, victim, who, words.clone());
@@ -234,8 +242,9 @@ impl World<'_> {
                 for _ in 0..3 {
                     let round = self.noise.below(500);
                     words.extend([
-                        // A process that has the certificate and the whole log is the next incarnation of
-                        // that member and is admitted. So this one acknowledges only the first entry.
+                        // A process that has the certificate and the whole log is the next
+                        // incarnation of that member and is admitted. So this one acknowledges only
+                        // the first entry.
                         forge::appended(term, Index(1)),
                         forge::appended(term, beyond),
                         forge::confirmed(term, round),
@@ -263,13 +272,16 @@ impl World<'_> {
                 words.extend([
                     forge::claim(leapt, mask.configuration),
                     forge::open_session(),
-                    forge::write(1, &Command::Set { key: "stolen".into(), value: "by a guest".into() }),
+                    forge::write(
+                        1,
+                        &Command::Set { key: "stolen".into(), value: "by a guest".into() },
+                    ),
                     forge::read(1),
                     forge::transfer(2, None),
                     forge::change(3, MemberChange::Remove { node: self.names[victim].clone() }),
                 ]);
-                // Half of them send what a node without a leader accepts. It comes last, since the node
-                // closes the connection for it.
+                // Half of them send what a node without a leader accepts. It comes last, since the
+                // node closes the connection for it.
                 if mask.incarnation.0.is_multiple_of(2) {
                     words.push(forge::malformed_append(leapt, cluster, mask.configuration, last));
                 }
@@ -289,7 +301,9 @@ impl World<'_> {
             self.conduct.intruders.is_accepted(peer, clock);
             for word in core::mem::take(&mut self.byzantine_peers[peer].words) {
                 self.hash.update(&word);
-                self.with_network(|network, now, noise| network.send(now, end, word, Vec::new(), noise));
+                self.with_network(|network, now, noise| {
+                    network.send(now, end, word, Vec::new(), noise)
+                });
             }
         }
         match kind {
@@ -312,26 +326,34 @@ impl World<'_> {
                 if self.is_connected(peer) {
                     self.judge(self.conduct.intruders.is_still_open(peer));
                 }
-                self.with_network(|network, now, _| network.happen(now, network::Due::Broken(end.other())));
+                self.with_network(|network, now, _| {
+                    network.happen(now, network::Due::Broken(end.other()))
+                });
             }
         }
     }
 
-    /// Returns whether the victim, in the same process and never paused, still has the connection. A node
-    /// that has halted handles no connections: in a real process their sockets are closed by then.
+    /// Returns whether the victim, in the same process and never paused, still has the connection.
+    /// A node that has halted handles no connections: in a real process their sockets are closed by
+    /// then.
     fn is_connected(&self, peer: usize) -> bool {
         let ByzantinePeer { end, victim, life, .. } = self.byzantine_peers[peer];
         let node = &self.nodes[victim];
         let open = self.network.is_open(end.other());
         let has_halted =
             || node.engine().is_some_and(|it| matches!(it.status().standing, Standing::Halted(_)));
-        open && self.is_up(victim) && node.life == life && node.thawed_at < self.now && !has_halted()
+        open && self.is_up(victim)
+            && node.life == life
+            && node.thawed_at < self.now
+            && !has_halted()
     }
 
     /// Shows the turn of a node that has led before it, in a run with Byzantine peers.
     pub(super) fn see_former_leader(&mut self, node: usize, before: (Vitals, u64)) {
-        // After a pause, it may have stepped down first, since its disk had not responded for so long.
-        let Some(engine) = self.engine(node).filter(|_| self.nodes[node].thawed_at < self.now) else {
+        // After a pause, it may have stepped down first, since its disk had not responded for so
+        // long.
+        let Some(engine) = self.engine(node).filter(|_| self.nodes[node].thawed_at < self.now)
+        else {
             return;
         };
         let others = (0..self.nodes.len()).filter(|other| *other != node);
@@ -343,7 +365,9 @@ impl World<'_> {
     pub(super) fn send_to_byzantine_peer(&mut self, peer: usize, end: End, bytes: Bytes) {
         let ByzantinePeer { victim, kind, .. } = self.byzantine_peers[peer];
         if kind != Kind::ClaimWithoutReading {
-            self.nodes[victim].inbox.push(Input::Drained { conn: ConnId(end.number()), bytes: bytes.len() });
+            self.nodes[victim]
+                .inbox
+                .push(Input::Drained { conn: ConnId(end.number()), bytes: bytes.len() });
         }
         let checked = self.conduct.intruders.gets(peer, bytes);
         self.judge(checked);

@@ -1,4 +1,5 @@
-//! Clients outside the cluster: each is a program with an engine of its own, and a connection to one node at a time.
+//! Clients outside the cluster: each is a program with an engine of its own, and a connection to
+//! one node at a time.
 
 use core::ops::Range;
 use core::time::Duration;
@@ -6,8 +7,8 @@ use core::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
-    Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
-    Instant, Limits, Request, Seed, Ticket,
+    Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event,
+    Input, Instant, Limits, Request, Seed, Ticket,
 };
 use diskeyval_host::Driven;
 use diskeyval_host::NodeInfo;
@@ -98,7 +99,8 @@ fn open(
     setting: &Setting,
     noise: &mut Choices<'_>,
 ) -> Driver {
-    let mut config = ClientConfig::new(shared_name.unwrap_or(&name_of(number))).expect("a good name");
+    let mut config =
+        ClientConfig::new(shared_name.unwrap_or(&name_of(number))).expect("a good name");
     // The next process settles what this one has sent.
     config.instance = shared_name.is_none().then(|| "one".into());
     // While it is paused, all initial members may be replaced.
@@ -111,11 +113,14 @@ fn open(
         None => settings.set_session_ttl(SESSION_TTL),
     }
     let about = NodeInfo::client(settings.name().clone());
-    let seed = if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
+    let seed =
+        if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
     let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
     if setting.is_exact() {
         // Each process prefers another node: the second of three, the last, the first.
-        engine.fix_jitter([500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)]);
+        engine.fix_jitter(
+            [500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)],
+        );
     }
     Driver::new(engine, about, &Limits::default(), Duration::ZERO, BUDGET)
 }
@@ -203,11 +208,14 @@ impl World<'_> {
                     let marks = self.hear_of_client(client, end, &bytes);
                     match &mut self.clients[client].late_write {
                         Some(late) => late.sent.push((end, bytes, marks)),
-                        None => self
-                            .with_network(|network, now, noise| network.send(now, end, bytes, marks, noise)),
+                        None => self.with_network(|network, now, noise| {
+                            network.send(now, end, bytes, marks, noise)
+                        }),
                     }
                 }
-                Effect::Dial { dial, address, within, .. } => self.dial_from(client, dial, &address, within),
+                Effect::Dial { dial, address, within, .. } => {
+                    self.dial_from(client, dial, &address, within)
+                }
                 Effect::Close { conn, why } => self.close(End::of(conn.0), &why),
                 _ => unreachable!("a client has no disk"),
             }
@@ -222,15 +230,21 @@ impl World<'_> {
             }
         }
         let (at, number) = (self.now, self.clients[client].number);
-        let turn = ClientTurn { at, client: number, clock, connected, lost_session, leases: &leases };
+        let turn =
+            ClientTurn { at, client: number, clock, connected, lost_session, leases: &leases };
         self.check(|checker| checker.client_turn(&turn));
         for (handle, valid_until) in leases {
             self.clients[client].has_lost_lease |= valid_until.is_none();
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
-            self.with_program(|program, hands| program.client_lease(hands, number, handle, valid_until));
+            self.with_program(|program, hands| {
+                program.client_lease(hands, number, handle, valid_until)
+            });
         }
         if end.is_some() && self.conditions.signalled.contains(&place) {
-            self.schedule_in(AFTER_END, Due::Client(client, ClientDue::Exit(self.clients[client].ended)));
+            self.schedule_in(
+                AFTER_END,
+                Due::Client(client, ClientDue::Exit(self.clients[client].ended)),
+            );
         }
         self.hold_late_writer(client);
         self.wake_tasks(place);
@@ -276,7 +290,8 @@ impl World<'_> {
             }
             ClientDue::Dialled(..) => {}
             ClientDue::Silence(lasting) if self.phase == 0 => {
-                (0..self.nodes.len()).for_each(|node| self.cut_clients_if(node, |other| other == client));
+                (0..self.nodes.len())
+                    .for_each(|node| self.cut_clients_if(node, |other| other == client));
                 self.pause_client(client as u64, lasting);
             }
             ClientDue::Silence(_) => {}
@@ -334,8 +349,9 @@ impl World<'_> {
     }
 
     fn cut_clients_if(&mut self, node: usize, is_cut: impl Fn(usize) -> bool) {
-        let cut =
-            self.network.connections(node, |peer| matches!(peer, Party::Client(client) if is_cut(client)));
+        let cut = self
+            .network
+            .connections(node, |peer| matches!(peer, Party::Client(client) if is_cut(client)));
         if !cut.is_empty() {
             self.say(&[node], || format!("{} loses its connections to clients", name(node)));
         }
@@ -367,8 +383,12 @@ impl World<'_> {
 
     /// Replaces the process of a client by one that knows the address of one node.
     pub(crate) fn begin_client_at(&mut self, number: u64, node: usize) {
-        let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
-        self.tell_of_client(client, || format!("starts again, and knows the address of {}", name(node)));
+        let Some(client) = self.clients.iter().position(|client| client.number == number) else {
+            return;
+        };
+        self.tell_of_client(client, || {
+            format!("starts again, and knows the address of {}", name(node))
+        });
         self.end_client(client, &[self.nodes[node].host.clone()]);
         self.schedule(self.now, Due::Client(client, ClientDue::Resume));
     }
@@ -379,8 +399,14 @@ impl World<'_> {
         self.with_network(|network, now, _| network.drop_all(now, Party::Client(client), false));
         let this = &mut self.clients[client];
         this.ended += 1;
-        this.driver =
-            open(this.number, this.shared_name.as_deref(), this.ended, hosts, &self.setting, &mut self.noise);
+        this.driver = open(
+            this.number,
+            this.shared_name.as_deref(),
+            this.ended,
+            hosts,
+            &self.setting,
+            &mut self.noise,
+        );
         this.clock.begin();
         this.inbox.clear();
         (this.is_paused, this.wakes_at) = (true, None);
@@ -410,13 +436,17 @@ impl World<'_> {
     /// Cuts off a client, and pauses it, when what it sends now has arrived at the latest.
     pub(super) fn silence_client_soon(&mut self, number: u64, lasting: Duration) {
         if let Some(client) = self.clients.iter().position(|client| client.number == number) {
-            self.schedule_in(self.setting.delay.1, Due::Client(client, ClientDue::Silence(lasting)));
+            self.schedule_in(
+                self.setting.delay.1,
+                Due::Client(client, ClientDue::Silence(lasting)),
+            );
         }
     }
 
     /// Starts a client, which knows the addresses of all nodes.
     pub(super) fn add_client(&mut self, number: u64, shared_name: Option<String>) {
-        let client = Client::new(number, shared_name, &self.hosts(), &self.setting, &mut self.noise);
+        let client =
+            Client::new(number, shared_name, &self.hosts(), &self.setting, &mut self.noise);
         self.clients.push(client);
     }
 
@@ -429,7 +459,9 @@ impl World<'_> {
     // Requests.
 
     pub(super) fn see_client_request(&mut self, number: u64, ticket: Ticket, request: &Request) {
-        let Some(client) = self.clients.iter().position(|client| client.number == number) else { return };
+        let Some(client) = self.clients.iter().position(|client| client.number == number) else {
+            return;
+        };
         let now = self.now;
         self.conduct.upgrades.needs_new_entries();
         self.count_during_change([
@@ -448,7 +480,10 @@ impl World<'_> {
         let (now, number) = (self.now, self.clients[client].number);
         self.coverage.count_client_answer(answer);
         if matches!(answer, Answer::Batched(Ok(_)) | Answer::Read(Ok(_))) {
-            self.count_during_change([None, Some("during a replacement: a remote client is served")]);
+            self.count_during_change([
+                None,
+                Some("during a replacement: a remote client is served"),
+            ]);
         }
         self.check(|checker| checker.client_answered(now, number, ticket, answer));
         self.pass_client_answer(ticket, answer);
@@ -482,10 +517,13 @@ impl World<'_> {
         Some(self.clients.iter().find(|client| client.number == number)?.node?.0)
     }
 
-    /// Returns the node that serves a client now. A node that has restarted no longer does, although the client may not know that.
+    /// Returns the node that serves a client now. A node that has restarted no longer does,
+    /// although the client may not know that.
     pub(super) fn node_serving(&self, number: u64) -> Option<usize> {
-        let client =
-            self.clients.iter().find(|client| client.number == number && client.engine().is_connected())?;
+        let client = self
+            .clients
+            .iter()
+            .find(|client| client.number == number && client.engine().is_connected())?;
         let (node, life) = client.node?;
         (self.nodes[node].life == life && !self.nodes[node].is_mute()).then_some(node)
     }
@@ -502,7 +540,12 @@ impl World<'_> {
     }
 
     /// Passes a request of the run itself to a client.
-    pub(crate) fn ask_client_now(&mut self, number: u64, request: Request, budget: Duration) -> Ticket {
+    pub(crate) fn ask_client_now(
+        &mut self,
+        number: u64,
+        request: Request,
+        budget: Duration,
+    ) -> Ticket {
         let ticket = self.own_ticket();
         self.send_request(0, Place::Client(number), ticket, &request, budget);
         ticket

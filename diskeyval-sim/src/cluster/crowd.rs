@@ -1,4 +1,5 @@
-//! A crowd of remote clients with the default timeouts, which call and hold leases, and what the rules have to know about them.
+//! A crowd of remote clients with the default timeouts, which call and hold leases, and what the
+//! rules have to know about them.
 
 use core::time::Duration;
 
@@ -37,7 +38,8 @@ struct Call {
     /// `None` once the answer is checked.
     ticket: Option<Ticket>,
     began: Time,
-    /// The node to which the client was connected then, unless that node has since fallen silent, or had a slow link to the leader.
+    /// The node to which the client was connected then, unless that node has since fallen silent,
+    /// or had a slow link to the leader.
     node: Option<usize>,
 }
 
@@ -65,8 +67,9 @@ impl World<'_> {
 
     /// Lets each client take a lease, and keep it.
     pub(crate) fn let_crowd_hold(&mut self, ttl: Duration) {
-        self.crowd()
-            .for_each(|number| _ = self.ask_client_now(number, Request::Lease { handle: 1, ttl }, BUDGET));
+        self.crowd().for_each(|number| {
+            _ = self.ask_client_now(number, Request::Lease { handle: 1, ttl }, BUDGET)
+        });
         (self.fleet.crowd.ttl, self.fleet.crowd.outage) = (Some(ttl), Duration::ZERO);
     }
 
@@ -83,7 +86,8 @@ impl World<'_> {
             if let Some(call) = &mut self.fleet.crowd.calls[place] {
                 let has_slow_link =
                     |node| leader.is_some_and(|(leader, _)| self.network.is_slowed(node, leader));
-                call.node = call.node.filter(|node| !self.nodes[*node].is_mute() && !has_slow_link(*node));
+                call.node =
+                    call.node.filter(|node| !self.nodes[*node].is_mute() && !has_slow_link(*node));
             }
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {
@@ -126,7 +130,10 @@ impl World<'_> {
         let (leader, term) = self.leader()?;
         let is_healthy = |node: &usize| {
             let this = &self.nodes[*node];
-            self.is_awake(*node) && this.opened && !this.stopped && self.network.are_connected(leader, *node)
+            self.is_awake(*node)
+                && this.opened
+                && !this.stopped
+                && self.network.are_connected(leader, *node)
         };
         let voters = &self.nodes[leader].members.as_ref()?.seats;
         let votes = |node: &usize| voters.iter().any(|(id, _)| *id == self.names[*node]);

@@ -1,7 +1,8 @@
 //! When the steps of a plan begin, and when its faults are over.
 //!
-//! With fixed peers they begin at once. With discovery, the scenario says when they may, and then they wait for as many decisions of
-//! replicas as the plan says. So they meet a bootstrap or a replacement, whenever that happens.
+//! With fixed peers they begin at once. With discovery, the scenario says when they may, and then
+//! they wait for as many decisions of replicas as the plan says. So they meet a bootstrap or a
+//! replacement, whenever that happens.
 
 use core::time::Duration;
 
@@ -39,12 +40,14 @@ impl World<'_> {
         }
     }
 
-    /// Begins the steps now, unless they have begun. Their times, and the end of the fault phase, count from here.
+    /// Begins the steps now, unless they have begun. Their times, and the end of the fault phase,
+    /// count from here.
     pub(crate) fn begin_steps(&mut self) {
         if matches!(self.cue, Cue::NotYet | Cue::After(_)) {
             self.cue = Cue::Given { has_hit: false };
             self.setting.hostile += self.now.since(Time(0));
-            (0..self.steps.len()).for_each(|step| self.schedule_in(self.steps[step].at, Due::Step(step)));
+            (0..self.steps.len())
+                .for_each(|step| self.schedule_in(self.steps[step].at, Due::Step(step)));
             if self.variants.discovery.is_some() {
                 self.schedule(Time(0) + self.setting.hostile, Due::EndOfFaults);
             }

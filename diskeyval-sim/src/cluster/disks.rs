@@ -12,8 +12,8 @@ use crate::schedule::steps::Harm;
 use crate::trace::notes::{What, name};
 use crate::trace::observe::Wrong;
 
-/// Follows the log of a node through the disk operations that it requests. It is an independent check of what
-/// the node reports as durable.
+/// Follows the log of a node through the disk operations that it requests. It is an independent
+/// check of what the node reports as durable.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Log {
     /// The number of the last record at the time of the last write.
@@ -84,7 +84,8 @@ impl World<'_> {
         this.log.reserve = reserve;
     }
 
-    /// Returns whether a node cannot store its records, and writes took its reserve before the node could know of its full disk.
+    /// Returns whether a node cannot store its records, and writes took its reserve before the node
+    /// could know of its full disk.
     pub(crate) fn has_lost_reserve(&self, node: usize) -> bool {
         let Log { reserve, syncs, .. } = &self.nodes[node].log;
         let waits = |engine: &Engine| engine.journal().1 > engine.journal_durable();
@@ -93,7 +94,10 @@ impl World<'_> {
 
     fn look_at_op(&mut self, node: usize, op: OpId, what: &DiskOp, last: u64) {
         if self.is_traced {
-            self.note(What::Disk { node, text: format!("asks its disk to {} ({op})", describe(what)) });
+            self.note(What::Disk {
+                node,
+                text: format!("asks its disk to {} ({op})", describe(what)),
+            });
         }
         let this = &mut self.nodes[node];
         match what {
@@ -213,10 +217,11 @@ impl World<'_> {
         self.undo_in(lasting, Undo::DiskRoom(node));
     }
 
-    /// Returns whether the disk of a node may be damaged. A node that finds damage is admitted again by a
-    /// majority of the others. So the core is never damaged, and no node is before the whole core is
-    /// admitted. A node that is about to reset is not damaged either, since the new damage could not be told
-    /// from the old. Neither is a node that forced a new cluster, since nobody would admit it again.
+    /// Returns whether the disk of a node may be damaged. A node that finds damage is admitted
+    /// again by a majority of the others. So the core is never damaged, and no node is before the
+    /// whole core is admitted. A node that is about to reset is not damaged either, since the new
+    /// damage could not be told from the old. Neither is a node that forced a new cluster, since
+    /// nobody would admit it again.
     fn may_be_damaged(&self, node: usize) -> bool {
         let this = &self.nodes[node];
         if self.is_up(node) && !this.opened && this.has_damaged_disk || this.forces_new_cluster {
@@ -230,8 +235,8 @@ impl World<'_> {
                 && self.can_lose_state(node);
         }
         let seated = self.setting.core.iter().all(|node| self.nodes[*node].was_member);
-        // If the members change, or a node forced a new cluster, the planned core may not be the one that
-        // remains. The same holds after one of the core was damaged meanwhile.
+        // If the members change, or a node forced a new cluster, the planned core may not be the
+        // one that remains. The same holds after one of the core was damaged meanwhile.
         let is_damaged = |node: &usize| self.nodes[*node].has_damaged_disk;
         let is_core_left = self.setting.reshape.is_none()
             && !self.setting.core.iter().any(is_damaged)
@@ -248,7 +253,9 @@ impl World<'_> {
     pub(crate) fn damage(&mut self, node: usize, harm: Harm, lasting: Duration, crashes: bool) {
         let Some(node) = self.spare(node) else { return };
         let sealed = self.nodes[node].log.is_sealed;
-        let Some(what) = self.nodes[node].disk.strike(harm, sealed, &mut self.noise) else { return };
+        let Some(what) = self.nodes[node].disk.strike(harm, sealed, &mut self.noise) else {
+            return;
+        };
         self.coverage.count(match harm {
             Harm::Flip => "corruption: flipped bit",
             Harm::Zero => "corruption: zeroed sector",
@@ -262,7 +269,13 @@ impl World<'_> {
     }
 
     /// Replaces a file of one node by that of another node.
-    pub(super) fn swap_files(&mut self, node: usize, other: usize, lasting: Duration, crashes: bool) {
+    pub(super) fn swap_files(
+        &mut self,
+        node: usize,
+        other: usize,
+        lasting: Duration,
+        crashes: bool,
+    ) {
         let Some(node) = self.spare(node) else { return };
         let other = if other == node { (node + 1) % self.nodes.len() } else { other };
         if other == node {
@@ -300,8 +313,8 @@ impl World<'_> {
 
     // What a node reports about its disk.
 
-    /// Handles reports of damage, and of a reset after damage. Returns whether the node has reported damage
-    /// that does not exist while the cluster cannot do without it.
+    /// Handles reports of damage, and of a reset after damage. Returns whether the node has
+    /// reported damage that does not exist while the cluster cannot do without it.
     pub(super) fn see_damage(&mut self, node: usize, events: &[Event]) -> bool {
         for event in events {
             if matches!(event, Event::Damaged(_)) {
@@ -312,8 +325,8 @@ impl World<'_> {
                     self.coverage.count("disk: corruption found")
                 }
                 Event::Damaged(_) => {
-                    // A read of a snapshot returned too few bytes. The node may reset for that, and then
-                    // counts as wiped.
+                    // A read of a snapshot returned too few bytes. The node may reset for that, and
+                    // then counts as wiped.
                     if !self.can_lose_state(node) {
                         return true;
                     }
@@ -326,8 +339,8 @@ impl World<'_> {
         false
     }
 
-    /// May crash a node that has begun to reset. A reset is short, so that crashes at random times would
-    /// hardly ever hit it.
+    /// May crash a node that has begun to reset. A reset is short, so that crashes at random times
+    /// would hardly ever hit it.
     fn may_interrupt(&mut self, node: usize) {
         if self.phase == 0 && self.noise.chance(1, 3) {
             let steps = u32::try_from(self.noise.between(1, 16)).unwrap_or(1);
@@ -351,8 +364,9 @@ impl World<'_> {
         this.disk.forget_damage();
     }
 
-    /// Restores the directory of a node as it was when an earlier process run began. The node loses what it
-    /// has promised since, and cannot detect that. So this happens only in plans that expect nothing.
+    /// Restores the directory of a node as it was when an earlier process run began. The node loses
+    /// what it has promised since, and cannot detect that. So this happens only in plans that
+    /// expect nothing.
     pub(super) fn put_back(&mut self, node: usize, lasting: Duration) {
         if !self.setting.ruin || !self.is_up(node) {
             return self.die(node, Death::Crash, lasting);

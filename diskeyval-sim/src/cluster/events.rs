@@ -65,7 +65,8 @@ pub(super) enum Undo {
     DiskRoom(usize),
     ClockRate(usize),
     Cut(usize, usize),
-    /// The first node loses a connection, unless it leads by now: all writes pass through the leader.
+    /// The first node loses a connection, unless it leads by now: all writes pass through the
+    /// leader.
     Flap(usize, usize),
     /// A node that runs the release before is restarted with the present one.
     Upgrade(usize),

@@ -63,29 +63,41 @@ impl World<'_> {
             }
             Target::Follower => {
                 let Some((leader, _)) = self.leader() else { return fallback };
-                let voters = self.engine(leader).and_then(Engine::members).map(|members| members.seats);
-                let votes = |node: usize| voters.iter().flatten().any(|(id, _)| *id == self.names[node]);
-                places.iter().copied().find(|node| *node != leader && votes(*node)).unwrap_or(fallback)
+                let voters =
+                    self.engine(leader).and_then(Engine::members).map(|members| members.seats);
+                let votes =
+                    |node: usize| voters.iter().flatten().any(|(id, _)| *id == self.names[node]);
+                places
+                    .iter()
+                    .copied()
+                    .find(|node| *node != leader && votes(*node))
+                    .unwrap_or(fallback)
             }
         }
     }
 
     fn inject(&mut self, Injection { name: kind, action, one, other, group, lasting }: Injection) {
         let places = self.places();
-        if places.is_empty() || matches!(action, Action::OfClients(_)) && !self.has_service_clients() {
+        if places.is_empty()
+            || matches!(action, Action::OfClients(_)) && !self.has_service_clients()
+        {
             return;
         }
         let (one, other) = (self.resolve(one, &places), self.resolve(other, &places));
-        let is_in_group = |(place, _): &(usize, usize)| group & (1 << (place % self.setting.nodes)) != 0;
+        let is_in_group =
+            |(place, _): &(usize, usize)| group & (1 << (place % self.setting.nodes)) != 0;
         let group: Vec<usize> =
             places.into_iter().enumerate().filter(is_in_group).map(|(_, node)| node).collect();
         let is_split = |from: usize, to: usize| group.contains(&from) != group.contains(&to);
         let has_effect = match action {
             Action::Partition | Action::OneWay => !self.network.pairs(is_split).is_empty(),
-            Action::Bridge => {
-                !self.network.pairs(|from, to| from != one && to != one && is_split(from, to)).is_empty()
+            Action::Bridge => !self
+                .network
+                .pairs(|from, to| from != one && to != one && is_split(from, to))
+                .is_empty(),
+            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. } => {
+                one != other
             }
-            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. } => one != other,
             _ => true,
         };
         if has_effect {
@@ -101,7 +113,9 @@ impl World<'_> {
             Action::Vanish => self.die(one, Death::Vanish, lasting),
             Action::PowerCut { keeps, later } => {
                 for node in group {
-                    keeps.into_iter().for_each(|keeps| self.nodes[node].disk.choose_what_survives(keeps));
+                    keeps
+                        .into_iter()
+                        .for_each(|keeps| self.nodes[node].disk.choose_what_survives(keeps));
                     self.die(node, Death::PowerCut, lasting + later);
                 }
             }
@@ -125,7 +139,9 @@ impl World<'_> {
             Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. }
                 if one == other => {}
             Action::CutLink => {
-                self.narrate(|| format!("the connection of {} and {} breaks", name(one), name(other)));
+                self.narrate(|| {
+                    format!("the connection of {} and {} breaks", name(one), name(other))
+                });
                 self.cut(one, other);
             }
             Action::FlappingLink => {
@@ -181,10 +197,20 @@ impl World<'_> {
             Action::TimeOut => self.time_out(one),
 
             Action::Load { rate, size, keys } => {
-                self.say(&[one], || format!("{} gets {rate} writes of {size} bytes a second", name(one)));
-                self.go_on_with(Load::Writes { node: one, until: self.now + lasting, rate, size, keys });
+                self.say(&[one], || {
+                    format!("{} gets {rate} writes of {size} bytes a second", name(one))
+                });
+                self.go_on_with(Load::Writes {
+                    node: one,
+                    until: self.now + lasting,
+                    rate,
+                    size,
+                    keys,
+                });
             }
-            Action::Burst { keys } => self.go_on_with(Load::Burst { node: one, left: keys, ttl: lasting }),
+            Action::Burst { keys } => {
+                self.go_on_with(Load::Burst { node: one, left: keys, ttl: lasting })
+            }
             Action::Aimed(fault) => {
                 self.aims.push(Aim { fault, since: self.now, beyond: lasting, write: None })
             }
@@ -206,7 +232,9 @@ impl World<'_> {
             Undo::Thaw(node) => self.thaw(node),
             // A fault of a machine outlives the id of its node.
             Undo::Unblock(mut pairs) => {
-                pairs.iter_mut().for_each(|pair| *pair = (self.current(pair.0), self.current(pair.1)));
+                pairs
+                    .iter_mut()
+                    .for_each(|pair| *pair = (self.current(pair.0), self.current(pair.1)));
                 self.with_network(|network, now, _| network.unblock(now, &pairs));
             }
             Undo::Rejoin(node) => {
@@ -225,11 +253,15 @@ impl World<'_> {
             Undo::Cut(one, other) => self.cut(one, other),
             Undo::Flap(node, _) if self.leader().is_some_and(|(leader, _)| leader == node) => {}
             Undo::Flap(node, peer) => self.cut(node, peer),
-            Undo::Upgrade(node) if self.nodes[node].is_old => self.end(node, Death::Process, SHORTLY),
+            Undo::Upgrade(node) if self.nodes[node].is_old => {
+                self.end(node, Death::Process, SHORTLY)
+            }
             Undo::Upgrade(_) => {}
             Undo::Hit => self.hit_writers(),
             Undo::MainReturned { place, waits_for_node } => self.exit(place, waits_for_node),
-            Undo::EndOfGrace { node, life } if self.nodes[node].life == life => self.stop_for_program(node),
+            Undo::EndOfGrace { node, life } if self.nodes[node].life == life => {
+                self.stop_for_program(node)
+            }
             Undo::MustHaveStopped(node) => self.look_at_stop(node),
             Undo::Exit { node, life, lasting } if self.nodes[node].life == life => {
                 self.end(node, Death::Process, lasting);
@@ -294,7 +326,9 @@ impl World<'_> {
 
     /// Lets the bytes from one node to another take longer.
     pub(crate) fn set_slower(&mut self, from: usize, to: usize, by: Duration) {
-        self.say(&[from, to], || format!("bytes from {} to {} take {by:?} longer", name(from), name(to)));
+        self.say(&[from, to], || {
+            format!("bytes from {} to {} take {by:?} longer", name(from), name(to))
+        });
         self.network.set_slower(from, to, by);
     }
 
@@ -330,14 +364,15 @@ impl World<'_> {
         }
     }
 
-    /// Ends the process of a node that the cluster can spare, until it is started again. It may lose its disk, too.
+    /// Ends the process of a node that the cluster can spare, until it is started again. It may
+    /// lose its disk, too.
     pub(crate) fn take_down(&mut self, node: usize, wiped: bool) {
         self.nodes[node].was_reset |= wiped || self.setting.memory;
         self.kill(node, if wiped { Death::Wipe } else { Death::Process });
     }
 
-    /// Restarts a node with the program of the release before, and later with the present one. In memory, that would cost its
-    /// state.
+    /// Restarts a node with the program of the release before, and later with the present one. In
+    /// memory, that would cost its state.
     fn run_old_program(&mut self, node: usize, lasting: Duration) {
         if !self.setting.memory {
             self.nodes[node].old_until = self.now + lasting;
@@ -346,7 +381,8 @@ impl World<'_> {
         }
     }
 
-    /// Crashes a node and deletes its disk. If the cluster cannot spare the data, the node only crashes.
+    /// Crashes a node and deletes its disk. If the cluster cannot spare the data, the node only
+    /// crashes.
     fn wipe(&mut self, node: usize, lasting: Duration) {
         let unbound = self.is_unbound(node);
         if !(self.setting.doomed || unbound || self.can_lose_state(node)) {
@@ -365,9 +401,9 @@ impl World<'_> {
         }
     }
 
-    /// Returns whether the cluster can do without the state of a node. A node that has lost its state is
-    /// admitted again only by a majority of members that still have theirs, so there must be such a majority
-    /// without it.
+    /// Returns whether the cluster can do without the state of a node. A node that has lost its
+    /// state is admitted again only by a majority of members that still have theirs, so there must
+    /// be such a majority without it.
     pub(crate) fn can_lose_state(&self, node: usize) -> bool {
         if self.variants.discovery.is_some() {
             return self.keeps_majority_of_replicas(Some(node));
@@ -392,7 +428,8 @@ impl World<'_> {
         }
         let others = self.nodes.iter().filter(|this| !this.forces_new_cluster);
         let engines: Vec<_> = others.filter_map(|this| this.engine()).collect();
-        let founded = engines.iter().filter(|engine| engine.is_member()).count() > self.nodes.len() / 2;
+        let founded =
+            engines.iter().filter(|engine| engine.is_member()).count() > self.nodes.len() / 2;
         let seats = |engine: &diskeyval_core::Engine| engine.status().members;
         let empty = |engine: &&diskeyval_core::Engine| {
             seats(engine).iter().all(|seat| seat.node_id != self.names[node] || seat.seat.is_none())
@@ -408,7 +445,8 @@ impl World<'_> {
         self.ask_to_stop(node, Request::Stop, lasting);
     }
 
-    /// Stops a node in order, as in a rollout. It is down, and the name omits it, until `lasting` is over.
+    /// Stops a node in order, as in a rollout. It is down, and the name omits it, until `lasting`
+    /// is over.
     fn restart(&mut self, node: usize, lasting: Duration) {
         if !self.is_up(node) || self.setting.memory && !self.can_lose_state(node) {
             return;
@@ -422,16 +460,21 @@ impl World<'_> {
         self.ask_to_stop(node, Request::Stop, lasting);
     }
 
-    /// Asks a node that is up to stop or to leave. The tasks of a program first get the time to release their locks.
+    /// Asks a node that is up to stop or to leave. The tasks of a program first get the time to
+    /// release their locks.
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
-        self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
+        self.say(&[node], || {
+            format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" })
+        });
         self.see_request_to_end(node);
         let this = &mut self.nodes[node];
         this.handover.leaves |= leaves;
         this.stopping = true;
-        let context = this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
-        let runs_on = |it: &&Context| it.system().runs_tasks && !it.handle().shared().inbox.is_stopping();
+        let context =
+            this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
+        let runs_on =
+            |it: &&Context| it.system().runs_tasks && !it.handle().shared().inbox.is_stopping();
         let Some(context) = context.filter(runs_on).filter(|_| !self.program_has_ended) else {
             return self.send_stop(node, request, lasting);
         };
@@ -461,7 +504,13 @@ impl World<'_> {
     }
 
     /// Asks a node to transfer leadership away from the current leader, if there is another node.
-    fn request_transfer(&mut self, asked: usize, other: usize, lasting: Duration, names_successor: bool) {
+    fn request_transfer(
+        &mut self,
+        asked: usize,
+        other: usize,
+        lasting: Duration,
+        names_successor: bool,
+    ) {
         if !self.is_up(asked) {
             return;
         }
@@ -478,7 +527,9 @@ impl World<'_> {
     /// Makes the election timer of a node due, if less jitter would have.
     fn time_out(&mut self, node: usize) {
         let this = &mut self.nodes[node];
-        let Some(Driven::Node(engine)) = this.driver.as_mut().map(Driver::engine_mut) else { return };
+        let Some(Driven::Node(engine)) = this.driver.as_mut().map(Driver::engine_mut) else {
+            return;
+        };
         engine.time_out(this.clock.reckon(self.now));
         self.say(&[node], || format!("{} has a short election timeout", name(node)));
         self.mark_ready(node);
@@ -550,14 +601,15 @@ impl World<'_> {
         self.change_clock(node, |clock, at| clock.step(at, millis * 1_000_000));
     }
 
-    /// Changes a clock, and schedules the node's wake-up again, since the clock will reach its deadline at
-    /// another time.
+    /// Changes a clock, and schedules the node's wake-up again, since the clock will reach its
+    /// deadline at another time.
     pub(super) fn change_clock(&mut self, node: usize, change: impl FnOnce(&mut Clock, Time)) {
         let now = self.now;
         let this = &mut self.nodes[node];
         change(&mut this.clock, now);
         if this.has_work() {
-            // The node handles a stop request of this moment in its next turn, by the changed clock.
+            // The node handles a stop request of this moment in its next turn, by the changed
+            // clock.
             self.conduct.stops.is_asked(node, this.clock.reckon(now));
         }
         this.wakes_at = None;
@@ -568,7 +620,9 @@ impl World<'_> {
 /// Returns the names under which a fault is counted during a bootstrap, and during a replacement.
 fn during_change(action: Action) -> [Option<&'static str>; 2] {
     match action {
-        Action::PowerCut { .. } => ["during a founding: power cut", "during a replacement: power cut"],
+        Action::PowerCut { .. } => {
+            ["during a founding: power cut", "during a replacement: power cut"]
+        }
         Action::OneWay | Action::Mute => {
             ["during a founding: one-way cut", "during a replacement: one-way cut"]
         }
@@ -580,7 +634,9 @@ fn during_change(action: Action) -> [Option<&'static str>; 2] {
         | Action::FullDisk
         | Action::FailedSync
         | Action::FailedWrite
-        | Action::FailedRead { .. } => ["during a founding: disk fault", "during a replacement: disk fault"],
+        | Action::FailedRead { .. } => {
+            ["during a founding: disk fault", "during a replacement: disk fault"]
+        }
         _ => return [None; 2],
     }
     .map(Some)

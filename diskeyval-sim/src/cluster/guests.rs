@@ -1,4 +1,5 @@
-//! What a world runs and reports to, and does not own: the program, the checkers, the trace and the recorders.
+//! What a world runs and reports to, and does not own: the program, the checkers, the trace and the
+//! recorders.
 
 use crate::trace::notes::Note;
 use crate::trace::observe::Checker;
@@ -6,7 +7,8 @@ use crate::trace::recorders::Recorders;
 use crate::workload::program::Program;
 use crate::workload::story::Story;
 
-/// The program and the observers of a world. The explorer has guests that can be copied with their world.
+/// The program and the observers of a world. The explorer has guests that can be copied with their
+/// world.
 pub(crate) trait Guests {
     fn program(&self) -> &dyn Program;
 
@@ -61,7 +63,11 @@ impl Guests for (&mut dyn Program, Watchers<'_>) {
     }
 
     fn for_each_checker(&mut self, call: &mut dyn FnMut(&mut dyn Checker)) {
-        self.1.invariants.iter_mut().chain(&mut self.1.checkers).for_each(|checker| call(&mut **checker));
+        self.1
+            .invariants
+            .iter_mut()
+            .chain(&mut self.1.checkers)
+            .for_each(|checker| call(&mut **checker));
         self.story().into_iter().for_each(|story| call(story));
     }
 

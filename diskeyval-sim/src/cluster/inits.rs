@@ -10,7 +10,12 @@ use crate::trace::notes::name;
 
 impl World<'_> {
     /// Sends `Init` or `InitFrom` to a node, if it runs.
-    pub(crate) fn init(&mut self, node: usize, request: Request, budget: Duration) -> Option<Ticket> {
+    pub(crate) fn init(
+        &mut self,
+        node: usize,
+        request: Request,
+        budget: Duration,
+    ) -> Option<Ticket> {
         if !self.is_up(node) {
             return None;
         }
@@ -20,7 +25,8 @@ impl World<'_> {
         Some(self.ask(node, request, budget))
     }
 
-    /// Kills the process of a node for some time, unless that takes a copy of the data that the others need.
+    /// Kills the process of a node for some time, unless that takes a copy of the data that the
+    /// others need.
     pub(crate) fn interrupt(&mut self, node: usize, lasting: Duration) {
         if !self.setting.memory || self.can_lose_state(node) {
             self.coverage.count("init: a founder is killed");
@@ -28,7 +34,8 @@ impl World<'_> {
         }
     }
 
-    /// Ends all processes, which must run, and deletes their volumes. Nobody has asked for the next cluster yet.
+    /// Ends all processes, which must run, and deletes their volumes. Nobody has asked for the next
+    /// cluster yet.
     pub(crate) fn lose_all_volumes(&mut self, nodes: &[usize]) {
         self.say(nodes, || "all volumes are lost".into());
         self.coverage.count("init: all volumes are lost");

@@ -14,7 +14,8 @@ pub(crate) const LOAD_PREFIX: &str = "w";
 /// The number of short-lived keys in one batch.
 pub(crate) const KEYS_OF_A_BATCH: u32 = 1000;
 
-/// The shortest pause between two steps of a load. Faster writes arrive together, as from a pipeline.
+/// The shortest pause between two steps of a load. Faster writes arrive together, as from a
+/// pipeline.
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// The pause between two steady writes.
@@ -71,7 +72,10 @@ impl World<'_> {
                 let mut ready: Vec<usize> =
                     self.running(0).into_iter().map(|replica| self.node_of(replica)).collect();
                 ready.retain(|node| {
-                    self.nodes[*node].driver.as_ref().is_some_and(|it| it.context().handle().ready())
+                    self.nodes[*node]
+                        .driver
+                        .as_ref()
+                        .is_some_and(|it| it.context().handle().ready())
                 });
                 if !ready.is_empty() {
                     let node = *self.noise.pick(&ready);
@@ -86,14 +90,21 @@ impl World<'_> {
         }
     }
 
-    /// Lets a node get `rate` writes a second for some time. They set `keys` keys in turn, to `size` bytes.
-    pub(crate) fn begin_load(&mut self, node: usize, lasting: Duration, (rate, size, keys): (u32, u32, u32)) {
+    /// Lets a node get `rate` writes a second for some time. They set `keys` keys in turn, to
+    /// `size` bytes.
+    pub(crate) fn begin_load(
+        &mut self,
+        node: usize,
+        lasting: Duration,
+        (rate, size, keys): (u32, u32, u32),
+    ) {
         self.go_on_with(Load::Writes { node, until: self.now + lasting, rate, size, keys });
     }
 
     /// Sets the key with a number to a new value of `size` bytes.
     pub(crate) fn write_value(&mut self, node: usize, key: usize, size: usize) -> Ticket {
-        let command = Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: self.new_value(size) };
+        let command =
+            Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: self.new_value(size) };
         self.ask(node, Request::Write(command), BUDGET)
     }
 

@@ -1,8 +1,9 @@
 //! Changes of the members: which are requested, and which nodes can be spared meanwhile.
 //!
-//! The members that any log contains may be the ones that a leader uses. A node can be spared if, without it,
-//! each of these sets (and each half of a joint configuration) has a majority that has lost no state. The
-//! same holds for the sets of voters that were requested and may still be put in force.
+//! The members that any log contains may be the ones that a leader uses. A node can be spared if,
+//! without it, each of these sets (and each half of a joint configuration) has a majority that has
+//! lost no state. The same holds for the sets of voters that were requested and may still be put in
+//! force.
 
 use core::time::Duration;
 
@@ -36,7 +37,8 @@ impl World<'_> {
         self.kill(node, Death::Process);
         self.nodes[node].host.push_str("-b");
         self.say(&[node], || format!("{} moves to another address", name(node)));
-        let (settings, about) = options::of_member(&self.setting, &self.variants, node, &self.hosts());
+        let (settings, about) =
+            options::of_member(&self.setting, &self.variants, node, &self.hosts());
         (self.nodes[node].settings, self.nodes[node].about.0) = (settings, about);
         self.start(node);
     }
@@ -52,7 +54,8 @@ impl World<'_> {
     ) {
         let Some(reshape) = self.setting.reshape else { return };
         // A node that forced a new cluster would add the members of the old one to it.
-        let Some(engine) = self.nodes[asked].engine().filter(|_| !self.nodes[asked].forces_new_cluster)
+        let Some(engine) =
+            self.nodes[asked].engine().filter(|_| !self.nodes[asked].forces_new_cluster)
         else {
             return;
         };
@@ -76,7 +79,9 @@ impl World<'_> {
             MemberChange::Reconfigure { members: wanted.iter().map(member).collect() }
         };
         let change = match change {
-            Change::ToGroup => reconfigure(group.iter().map(|node| self.names[*node].clone()).collect()),
+            Change::ToGroup => {
+                reconfigure(group.iter().map(|node| self.names[*node].clone()).collect())
+            }
             Change::AddLearner => MemberChange::AddLearner { member: member(&node) },
             Change::Promote => MemberChange::Promote { node },
             Change::Remove => MemberChange::Remove { node },
@@ -110,7 +115,11 @@ impl World<'_> {
             MemberChange::Promote { .. } => "members: promote",
             _ => "members: remove",
         });
-        self.ask(asked, Request::ChangeMembers { change }, lasting.max(CHANGE_WITHIN / 4).min(CHANGE_WITHIN));
+        self.ask(
+            asked,
+            Request::ChangeMembers { change },
+            lasting.max(CHANGE_WITHIN / 4).min(CHANGE_WITHIN),
+        );
     }
 
     /// Records the members in the log of a node, for when it is down.
@@ -141,13 +150,16 @@ impl World<'_> {
     /// Returns whether the requested voters still have a majority if `node` loses its state, too.
     fn keeps_majority(&self, wanted: &[NodeId], node: Option<usize>) -> bool {
         let is_lost = |other: usize, this: &Node| {
-            // A new node gets the state before its vote. An initial member has its vote before it ever starts.
-            let is_new = other >= self.setting.founders() && !this.was_reset && this.incarnation.is_none();
+            // A new node gets the state before its vote. An initial member has its vote before it
+            // ever starts.
+            let is_new =
+                other >= self.setting.founders() && !this.was_reset && this.incarnation.is_none();
             let is_fresh = is_new && !this.has_damaged_disk;
             node == Some(other) || !(this.is_whole() || is_fresh)
         };
         let is_whole = |id: &&NodeId| {
-            let mut lives = self.nodes.iter().enumerate().filter(|(other, _)| self.names[*other] == **id);
+            let mut lives =
+                self.nodes.iter().enumerate().filter(|(other, _)| self.names[*other] == **id);
             !lives.any(|(other, this)| is_lost(other, this))
         };
         wanted.is_empty() || wanted.iter().filter(is_whole).count() > wanted.len() / 2
@@ -155,33 +167,41 @@ impl World<'_> {
 
     /// Returns whether the cluster can do without the state of a node while the members change.
     pub(super) fn can_lose_state_during_changes(&self, node: usize) -> bool {
-        let Some(reshape) = self.setting.reshape.filter(|reshape| reshape.least > 2) else { return false };
+        let Some(reshape) = self.setting.reshape.filter(|reshape| reshape.least > 2) else {
+            return false;
+        };
         let knows = |other: usize| {
             let this = &self.nodes[other];
             other != node && this.is_whole() && !(self.setting.memory && this.stopping)
         };
-        // Initial members that have lost their state could bootstrap a second cluster. They must not be a
-        // majority.
+        // Initial members that have lost their state could bootstrap a second cluster. They must
+        // not be a majority.
         let founders = self.nodes.len() - reshape.spare;
-        let remember = (0..founders).filter(|other| knows(*other) && !self.nodes[*other].was_reset).count();
+        let remember =
+            (0..founders).filter(|other| knows(*other) && !self.nodes[*other].was_reset).count();
         if node < founders && remember <= founders / 2 {
             return false;
         }
-        // If two processes use one name, the leader may be about to unbind the member slot of the silent one,
-        // and may not know yet that a third node has lost its disk. Until the slot is bound again, all other
-        // voters of three are needed.
-        let is_shared = |name: &NodeId| self.names.iter().filter(|other| *other == name).count() > 1;
+        // If two processes use one name, the leader may be about to unbind the member slot of the
+        // silent one, and may not know yet that a third node has lost its disk. Until the slot is
+        // bound again, all other voters of three are needed.
+        let is_shared =
+            |name: &NodeId| self.names.iter().filter(|other| *other == name).count() > 1;
         let is_bound = |(id, bound): &(NodeId, Option<Incarnation>)| {
-            let is_it = |other: &usize| self.names[*other] == *id && *bound == self.nodes[*other].incarnation;
+            let is_it = |other: &usize| {
+                self.names[*other] == *id && *bound == self.nodes[*other].incarnation
+            };
             let life = (0..self.nodes.len()).find(is_it);
             bound.is_some() && !is_shared(id) && life.is_some_and(knows)
         };
         let can_spare = |seats: &[(NodeId, Option<Incarnation>)]| {
             seats.is_empty() || seats.iter().filter(|seat| is_bound(seat)).count() > seats.len() / 2
         };
-        let known: Vec<&Members> = self.nodes.iter().filter_map(|this| this.members.as_ref()).collect();
+        let known: Vec<&Members> =
+            self.nodes.iter().filter_map(|this| this.members.as_ref()).collect();
         // A learner that is gone may be promoted to voter before any node notices.
-        let learns = |members: &&Members| members.learners.iter().any(|(id, _)| *id == self.names[node]);
+        let learns =
+            |members: &&Members| members.learners.iter().any(|(id, _)| *id == self.names[node]);
         let mut asked_for = self.asked_for.iter().filter(|(until, _)| *until >= self.now);
         !known.is_empty()
             && asked_for.all(|(_, wanted)| self.keeps_majority(wanted, Some(node)))
@@ -198,22 +218,24 @@ impl World<'_> {
         self.undo_in(lasting, Undo::Restart(node));
     }
 
-    /// Returns the members that the leader has applied, unless a change is in progress. The final checks look
-    /// at these nodes.
+    /// Returns the members that the leader has applied, unless a change is in progress. The final
+    /// checks look at these nodes.
     pub(crate) fn members_in_the_end(&self) -> Option<Vec<usize>> {
         let (leader, _) = self.leader()?;
         let engine = self.engine(leader)?;
         let members = engine.members().filter(|members| members.outgoing.is_empty())?;
-        // A learner that was added without an address may know only one node, which may no longer be a
-        // member.
+        // A learner that was added without an address may know only one node, which may no longer
+        // be a member.
         let learners = members.learners.iter().filter(|(_, bound)| bound.is_some());
         let all = members.seats.iter().chain(learners);
         let is_it = |place: &usize, (id, bound): &(NodeId, Option<Incarnation>)| {
-            self.names[*place] == *id && (bound.is_none() || *bound == self.nodes[*place].incarnation)
+            self.names[*place] == *id
+                && (bound.is_none() || *bound == self.nodes[*place].incarnation)
         };
         let any = |seat| (0..self.nodes.len()).find(|place| is_it(place, seat));
-        let places =
-            all.filter_map(|seat| any(seat).or_else(|| self.names.iter().position(|name| *name == seat.0)));
+        let places = all.filter_map(|seat| {
+            any(seat).or_else(|| self.names.iter().position(|name| *name == seat.0))
+        });
         let belong = places.filter(|place| !self.nodes[*place].forces_new_cluster);
         engine.is_ready().then(|| belong.collect())
     }

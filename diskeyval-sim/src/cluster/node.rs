@@ -45,7 +45,8 @@ pub(super) struct Node {
     pub(super) is_ending: bool,
     pub(super) could_hand_over: bool,
     pub(super) handover: Handover,
-    /// The request to stop and the time until the next start, while the program may release its locks.
+    /// The request to stop and the time until the next start, while the program may release its
+    /// locks.
     pub(super) delayed_stop: Option<(Request, Duration)>,
     /// It has stopped, but its process still runs.
     pub(super) stopped: bool,
@@ -65,11 +66,13 @@ pub(super) struct Node {
     pub(super) was_full: bool,
     /// The end of its last write was lost.
     pub(super) was_torn: bool,
-    /// Its disk was damaged, so nothing is expected of its state. A node that detects the damage resets.
+    /// Its disk was damaged, so nothing is expected of its state. A node that detects the damage
+    /// resets.
     pub(super) has_damaged_disk: bool,
     /// It was asked to force a new cluster. It may or may not have done so.
     pub(super) forces_new_cluster: bool,
-    /// It has lost its disk or quarantined damaged files, and must be admitted under a new incarnation.
+    /// It has lost its disk or quarantined damaged files, and must be admitted under a new
+    /// incarnation.
     pub(super) was_reset: bool,
     /// It has quarantined damaged files and is not admitted yet.
     pub(super) was_damaged: bool,
@@ -83,7 +86,8 @@ pub(super) struct Node {
     // Its part in the cluster.
     /// It was admitted by a committed entry, and that is durable in this incarnation.
     pub(super) was_member: bool,
-    /// The members according to its log, the entry that says so, and the incarnation that reported it.
+    /// The members according to its log, the entry that says so, and the incarnation that reported
+    /// it.
     pub(super) members: Option<Members>,
     pub(super) members_at: EntryId,
     pub(super) incarnation: Option<Incarnation>,

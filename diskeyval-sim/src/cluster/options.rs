@@ -36,7 +36,8 @@ pub(crate) fn limits(log_bytes: usize) -> Limits {
     limits
 }
 
-/// Returns the limits of the nodes of a run. Replicas probe each other, so they need more connections.
+/// Returns the limits of the nodes of a run. Replicas probe each other, so they need more
+/// connections.
 pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
     let mut limits = limits(setting.log_bytes);
     let usual = Limits::default();
@@ -44,14 +45,16 @@ pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
         return usual;
     }
     if variants.is_of_user() {
-        // These refuse no call. A short log and a short history cause snapshots and gaps, as a long outage would.
+        // These refuse no call. A short log and a short history cause snapshots and gaps, as a long
+        // outage would.
         let Limits { log_bytes, history_bytes, max_strangers, max_per_identity, .. } = limits;
         limits = usual.clone();
         (limits.log_bytes, limits.history_bytes) = (log_bytes, history_bytes);
         (limits.max_strangers, limits.max_per_identity) = (max_strangers, max_per_identity);
     }
     if variants.discovery.is_some() {
-        (limits.max_strangers, limits.max_per_identity) = (usual.max_strangers, usual.max_per_identity);
+        (limits.max_strangers, limits.max_per_identity) =
+            (usual.max_strangers, usual.max_per_identity);
     }
     // Each client of a crowd may have a call at the same node.
     limits.max_writes += variants.crowd();
@@ -82,7 +85,12 @@ pub(crate) fn node_id(node: usize) -> NodeId {
 }
 
 /// Returns the options of a node with fixed peers.
-pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hosts: &[String]) -> Options {
+pub(super) fn of_member(
+    setting: &Setting,
+    variants: &Variants,
+    node: usize,
+    hosts: &[String],
+) -> Options {
     let founders = setting.founders();
     let own = node_id(setting.namesake(node));
     let mut config = Config::new(own.as_str()).expect("a good name").listen(&hosts[node], 1);

@@ -1,4 +1,5 @@
-//! Machines that run short: a turn costs time, a program stops its node, connections share an uplink, and a disk has a bandwidth.
+//! Machines that run short: a turn costs time, a program stops its node, connections share an
+//! uplink, and a disk has a bandwidth.
 
 use core::time::Duration;
 
@@ -10,8 +11,9 @@ use crate::env::network::Uplink;
 use crate::rules::conduct::TIMEOUTS_OF_A_FALSE_ALARM;
 use crate::schedule::pressure::{SLICE, Shortages};
 
-/// A byte that is sent or received costs so much less than a byte of a copy, and a byte that is applied half of that. The limits of
-/// simulated nodes are far below the defaults, but a tick has as many keys.
+/// A byte that is sent or received costs so much less than a byte of a copy, and a byte that is
+/// applied half of that. The limits of simulated nodes are far below the defaults, but a tick has
+/// as many keys.
 const CHEAPER: usize = 8;
 
 #[derive(Clone, Default, Hash)]
@@ -34,7 +36,8 @@ pub(super) struct Work {
 
 impl Work {
     pub(super) fn begin(engine: Option<&Engine>, inputs: &[Input]) -> Work {
-        let size = |input: &Input| if let Input::Received { bytes, .. } = input { bytes.len() } else { 0 };
+        let size =
+            |input: &Input| if let Input::Received { bytes, .. } = input { bytes.len() } else { 0 };
         Work {
             copied: 0,
             moved: inputs.iter().map(size).sum(),
@@ -52,10 +55,12 @@ impl World<'_> {
         (0..self.nodes.len()).for_each(|node| self.press(node));
     }
 
-    /// Shows a decision of a node to the rules. Patience grows only if the driver keeps deadlines, and not beyond the RPC timeout.
+    /// Shows a decision of a node to the rules. Patience grows only if the driver keeps deadlines,
+    /// and not beyond the RPC timeout.
     pub(super) fn check_patience(&mut self, node: usize, decision: &str) {
         let timeout = self.setting.election_timeout;
-        let has_room = timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
+        let has_room =
+            timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
         if self.variants.applies_later && has_room {
             // The node's time, which stands still while its clock makes up for a jump back.
             let now = self.nodes[node].clock.reckon(self.now);
@@ -67,8 +72,9 @@ impl World<'_> {
     /// Gives a node the shortages of its replica.
     pub(super) fn press(&mut self, node: usize) {
         let replica = self.nodes[node].replica.filter(|_| self.fleet.is_under_pressure);
-        let of =
-            |replica: usize| Shortages::of(&self.variants.extras, |number| number as usize == replica + 1);
+        let of = |replica: usize| {
+            Shortages::of(&self.variants.extras, |number| number as usize == replica + 1)
+        };
         let shortages = replica.map(of).unwrap_or_default();
         self.nodes[node].machine.shortages = shortages;
         let uplink = Uplink { rate: shortages.uplink, queue: shortages.queue };
@@ -89,14 +95,16 @@ impl World<'_> {
         is_busy
     }
 
-    /// Keeps a process busy for the time that its turn costs. The effects of the turn are not delayed.
+    /// Keeps a process busy for the time that its turn costs. The effects of the turn are not
+    /// delayed.
     pub(super) fn charge(&mut self, node: usize, work: Work) {
         let this = &mut self.nodes[node];
         let Shortages { nanos, stall, .. } = this.machine.shortages;
         if nanos == 0 && stall.is_zero() {
             return;
         }
-        let touched = this.engine().map_or(0, EngineExt::touched).saturating_sub(work.touched_before);
+        let touched =
+            this.engine().map_or(0, EngineExt::touched).saturating_sub(work.touched_before);
         let bytes = work.copied as u64 + (work.moved as u64 + touched / 2) / CHEAPER as u64;
         let machine = &mut this.machine;
         (machine.busy_until, machine.is_awaited) =
@@ -107,7 +115,8 @@ impl World<'_> {
         }
     }
 
-    /// Returns how long the bytes of an operation take. A write only reaches the cache, so the next sync pays for it.
+    /// Returns how long the bytes of an operation take. A write only reaches the cache, so the next
+    /// sync pays for it.
     pub(super) fn time_for_bytes(&mut self, node: usize, what: &DiskOp) -> Duration {
         let machine = &mut self.nodes[node].machine;
         let bytes = match what {

@@ -1,4 +1,5 @@
-//! Lets the run itself call async functions of the host at nodes, as a platform or an operator does.
+//! Lets the run itself call async functions of the host at nodes, as a platform or an operator
+//! does.
 
 use core::future::Future;
 use core::pin::Pin;
@@ -37,8 +38,8 @@ impl Wake for Woken {
 }
 
 impl World<'_> {
-    /// Calls a function at several nodes at once, and runs until all calls have returned. A result is `None` if its process is
-    /// down or ends, or if it does not come `within` a time.
+    /// Calls a function at several nodes at once, and runs until all calls have returned. A result
+    /// is `None` if its process is down or ends, or if it does not come `within` a time.
     ///
     /// # Errors
     /// The rule that was violated meanwhile.
@@ -58,7 +59,8 @@ impl World<'_> {
         loop {
             woken.0.store(false, Ordering::Relaxed);
             for (probe, result) in probes.iter_mut().zip(&mut results) {
-                let Some(Poll::Ready(found)) = probe.as_mut().map(|it| self.poll(it, &woken.clone().into()))
+                let Some(Poll::Ready(found)) =
+                    probe.as_mut().map(|it| self.poll(it, &woken.clone().into()))
                 else {
                     continue;
                 };
@@ -87,7 +89,12 @@ impl World<'_> {
         let polled = probe.call.as_mut().poll(&mut Context::from_waker(waker));
         for (key, read, found) in context.local_reads() {
             let (ticket, request) = (self.own_ticket(), Request::Get { key, read });
-            self.wishes.push(Wish::HasRead { place, ticket, request, answer: Answer::Read(Ok(found)) });
+            self.wishes.push(Wish::HasRead {
+                place,
+                ticket,
+                request,
+                answer: Answer::Read(Ok(found)),
+            });
         }
         for call in context.new_calls(|_, _, _| Admission::Send(self.own_ticket())) {
             self.wishes.push(Wish::HasSent {

@@ -18,8 +18,8 @@ use crate::workload::tasks::Place;
 /// How a node goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Death {
-    /// Its process is killed. What it has written is in the cache of the machine, where the next process
-    /// reads it.
+    /// Its process is killed. What it has written is in the cache of the machine, where the next
+    /// process reads it.
     Process,
     /// Its process is killed. The machine may go down, too.
     Crash,
@@ -33,7 +33,8 @@ pub(crate) enum Death {
     Loss,
 }
 
-/// The jitters of the nodes in an exact run, in per mille. Further nodes begin again with the first.
+/// The jitters of the nodes in an exact run, in per mille. Further nodes begin again with the
+/// first.
 const JITTERS: [u16; 7] = [0, 300, 600, 900, 150, 450, 750];
 
 impl World<'_> {
@@ -53,7 +54,8 @@ impl World<'_> {
         let life = this.life;
         let mut settings = this.settings.clone();
         settings.set_simulated_version();
-        // The older program does not start with a directory of a later format, so the operator starts the present one.
+        // The older program does not start with a directory of a later format, so the operator
+        // starts the present one.
         this.is_old = now < this.old_until && this.disk.superblock_format() <= OLD_LEVEL;
         if this.is_old {
             settings.set_highest_protocol(OLD_PROTOCOL);
@@ -98,7 +100,9 @@ impl World<'_> {
             return;
         }
         let now = self.now;
-        self.conduct.intruders.process_ended(self.vitals(node).map_or(Term(0), |vitals| vitals.term));
+        self.conduct
+            .intruders
+            .process_ended(self.vitals(node).map_or(Term(0), |vitals| vitals.term));
         self.conduct.crashed(node);
         let is_silent = matches!(death, Death::Vanish | Death::Loss);
         let this = &mut self.nodes[node];
@@ -183,8 +187,10 @@ impl World<'_> {
                 return self.set_alarm(node);
             }
             if let Some(engine) = self.nodes[node].engine() {
-                let checked =
-                    self.conduct.pace.wakes(now, node, || engine.deadline().map(|deadline| deadline.why));
+                let checked = self
+                    .conduct
+                    .pace
+                    .wakes(now, node, || engine.deadline().map(|deadline| deadline.why));
                 self.judge(checked);
                 self.mark_ready(node);
             }

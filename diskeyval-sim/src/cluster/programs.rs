@@ -16,7 +16,10 @@ const PAUSED: Duration = Duration::from_millis(5);
 
 impl World<'_> {
     /// Calls the program. Its requests are carried out at the end of the step.
-    pub(crate) fn with_program(&mut self, call: impl FnOnce(&mut dyn Program, &mut Hands<'_, 'static>)) {
+    pub(crate) fn with_program(
+        &mut self,
+        call: impl FnOnce(&mut dyn Program, &mut Hands<'_, 'static>),
+    ) {
         let mut hands = Hands {
             now: self.now,
             machines: &Seen { nodes: &self.nodes, clients: &self.clients },
@@ -46,8 +49,8 @@ impl World<'_> {
         self.guests.program().waits_for()
     }
 
-    /// Ends the program: its timers no longer fire, and it sends no requests, so that the cluster becomes
-    /// idle, too.
+    /// Ends the program: its timers no longer fire, and it sends no requests, so that the cluster
+    /// becomes idle, too.
     pub(crate) fn end_program(&mut self) {
         self.program_has_ended = true;
         (0..self.nodes.len()).for_each(|node| self.send_delayed_stop(node));
@@ -67,7 +70,9 @@ impl World<'_> {
                     self.schedule_in(after, Due::ProgramOf { node, life, tag });
                 }
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
-                Wish::AddClient(client, access) if access.is_empty() => self.add_client(client, None),
+                Wish::AddClient(client, access) if access.is_empty() => {
+                    self.add_client(client, None)
+                }
                 Wish::AddClient(client, access) => self.add_replica_client(client, access),
                 Wish::MoveClient { client, node } => self.begin_client_at(client, node),
                 Wish::Narrate(place, what) => {
@@ -90,7 +95,10 @@ impl World<'_> {
                 Wish::Stop { node, by_main } => self.stop_by_task(node, by_main),
                 Wish::HasVersions => self.conditions.has_versions = true,
                 Wish::Holds { place, ttl, step } => {
-                    self.count_during_change([None, Some("during a replacement: a lock or lease is held")]);
+                    self.count_during_change([
+                        None,
+                        Some("during a replacement: a lock or lease is held"),
+                    ]);
                     self.aim_at_holder(place, ttl, step);
                 }
                 Wish::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
@@ -124,7 +132,8 @@ impl World<'_> {
         }
     }
 
-    /// While a test sleeps for minutes, the trace pauses. The checks of the store cannot pause, so they end.
+    /// While a test sleeps for minutes, the trace pauses. The checks of the store cannot pause, so
+    /// they end.
     fn see_sleeps(&mut self, sleeps: Sleeps) {
         let is_long = sleeps.present + sleeps.ended > Duration::from_secs(60)
             && sleeps.present > Duration::from_secs(1);
@@ -138,12 +147,15 @@ impl World<'_> {
     /// Adds to the story what the program has got in the step in which it has panicked.
     pub(crate) fn narrate_last_step(&mut self) {
         self.wishes.retain(|wish| matches!(wish, Wish::Narrate(..)));
-        for place in
-            (0..self.nodes.len()).map(Place::Node).chain(self.client_numbers().into_iter().map(Place::Client))
+        for place in (0..self.nodes.len())
+            .map(Place::Node)
+            .chain(self.client_numbers().into_iter().map(Place::Client))
         {
-            let outcomes =
-                self.driver(place).map(|it| core::mem::take(&mut it.context().system().rare_outcomes));
-            self.wishes.extend(outcomes.into_iter().flatten().map(|what| Wish::Narrate(place, what)));
+            let outcomes = self
+                .driver(place)
+                .map(|it| core::mem::take(&mut it.context().system().rare_outcomes));
+            self.wishes
+                .extend(outcomes.into_iter().flatten().map(|what| Wish::Narrate(place, what)));
         }
         self.carry_out_requests();
     }
@@ -160,8 +172,9 @@ impl World<'_> {
         }
     }
 
-    /// Sends a request to the handle of a process, in the name of a client; 0 is the run itself. The handle also answers local
-    /// reads while the node is paused: the thread of the driver may be the only one that does not run.
+    /// Sends a request to the handle of a process, in the name of a client; 0 is the run itself.
+    /// The handle also answers local reads while the node is paused: the thread of the driver may
+    /// be the only one that does not run.
     pub(super) fn send_request(
         &mut self,
         client: u64,
@@ -170,12 +183,15 @@ impl World<'_> {
         request: &Request,
         budget: Duration,
     ) {
-        let (clock, _) = Seen { nodes: &self.nodes, clients: &self.clients }.process_clock(place, self.now);
+        let (clock, _) =
+            Seen { nodes: &self.nodes, clients: &self.clients }.process_clock(place, self.now);
         let Some(driver) = self.driver(place) else { return };
         driver.context().set_time(clock);
         let asked = driver.ask(ticket, request, budget, client != 0 && ticket.0.is_multiple_of(2));
         self.trace_request(client, place, ticket, request);
-        let Asked::Answered(answer) = asked else { return self.see_request(place, ticket, request, budget) };
+        let Asked::Answered(answer) = asked else {
+            return self.see_request(place, ticket, request, budget);
+        };
         self.see_answer_of_handle(place, ticket, request, &answer);
         match place {
             Place::Node(node) => self.pass_answer(node, ticket, &answer),
@@ -195,7 +211,8 @@ impl World<'_> {
         }
     }
 
-    /// Shows a request in an inbox to faults and checkers. The process handles it now, not at the next event.
+    /// Shows a request in an inbox to faults and checkers. The process handles it now, not at the
+    /// next event.
     fn see_request(&mut self, place: Place, ticket: Ticket, request: &Request, budget: Duration) {
         if is_write(request) && !self.own_answers.contains_key(&ticket) {
             self.aim_at_write(place, budget);
@@ -227,7 +244,13 @@ impl World<'_> {
     }
 
     /// Shows a local read to the checkers. All other answers of a handle are refusals.
-    fn see_answer_of_handle(&mut self, place: Place, ticket: Ticket, request: &Request, answer: &Answer) {
+    fn see_answer_of_handle(
+        &mut self,
+        place: Place,
+        ticket: Ticket,
+        request: &Request,
+        answer: &Answer,
+    ) {
         let (Place::Node(node), now) = (place, self.now) else { return };
         if let (Request::Get { key, read }, Answer::Read(Ok(found)), true) =
             (request, answer, self.is_up(node))
@@ -236,7 +259,11 @@ impl World<'_> {
             self.check(|checker| checker.read_between_turns(now, node, key, *read, found.as_ref()));
         }
         if self.is_traced {
-            self.note(What::Answer { ticket: ticket.0, node, text: crate::workload::clients::tell(answer) });
+            self.note(What::Answer {
+                ticket: ticket.0,
+                node,
+                text: crate::workload::clients::tell(answer),
+            });
         }
     }
 
@@ -278,8 +305,9 @@ impl World<'_> {
     /// Before a turn, shows the checkers all that tasks have done with the handle of the process.
     pub(super) fn collect_calls(&mut self, place: Place) {
         self.wake_tasks(place);
-        let is_call =
-            |wish: &Wish| matches!(wish, Wish::HasSent { .. } | Wish::HasRead { .. } | Wish::Dropped(..));
+        let is_call = |wish: &Wish| {
+            matches!(wish, Wish::HasSent { .. } | Wish::HasRead { .. } | Wish::Dropped(..))
+        };
         if self.wishes.iter().any(is_call) {
             self.carry_out_requests();
         }
@@ -290,8 +318,8 @@ impl World<'_> {
         self.setting.lease && self.variants.allows_leases(node)
     }
 
-    /// Fires a timer of the program. It is dropped if the process has ended since, and delayed if the process
-    /// is paused.
+    /// Fires a timer of the program. It is dropped if the process has ended since, and delayed if
+    /// the process is paused.
     pub(super) fn wake_program(&mut self, node: usize, life: u32, tag: u64) {
         if !self.is_up(node) || self.nodes[node].life != life {
             return;
@@ -332,7 +360,9 @@ impl Machines for Seen<'_> {
         match place {
             // The world keeps back what happens in the process of a node that is paused.
             Place::Node(node) => (self.nodes[node].clock.reckon(now), false),
-            Place::Client(number) => self.client(number).map_or((Instant::ZERO, false), |it| it.clock(now)),
+            Place::Client(number) => {
+                self.client(number).map_or((Instant::ZERO, false), |it| it.clock(now))
+            }
             Place::Outside => (Instant::from_nanos(now.0), false),
         }
     }

@@ -10,7 +10,8 @@ use super::{Node, World};
 use crate::workload::program::{OWN_TICKETS, Wish};
 
 impl World<'_> {
-    /// Returns the live leader of the highest term. One that forced a new cluster, or is of another environment, does not count.
+    /// Returns the live leader of the highest term. One that forced a new cluster, or is of another
+    /// environment, does not count.
     pub(crate) fn leader(&self) -> Option<(usize, Term)> {
         let leads = |(node, this): (usize, &Node)| {
             let vitals = this.engine()?.vitals();
@@ -54,13 +55,15 @@ impl World<'_> {
         self.nodes[node].was_member
     }
 
-    /// Returns whether all nodes are admitted, except those whose damaged disk makes that impossible.
+    /// Returns whether all nodes are admitted, except those whose damaged disk makes that
+    /// impossible.
     pub(crate) fn all_are_admitted(&self) -> bool {
         let mut others = self.nodes.iter().filter(|node| !node.forces_new_cluster);
         others.all(|node| match node.engine() {
             None => node.has_damaged_disk,
             Some(engine) => {
-                let is_over = || matches!(engine.status().standing, Standing::Halted(_) | Standing::Stopping);
+                let is_over =
+                    || matches!(engine.status().standing, Standing::Halted(_) | Standing::Stopping);
                 engine.is_member() || (node.has_damaged_disk && is_over())
             }
         })

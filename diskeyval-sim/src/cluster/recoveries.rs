@@ -1,8 +1,8 @@
-//! Forces a new cluster from a single node, as if the quorum were lost for good: by a request while the node
-//! runs, or by its directory while it is down.
+//! Forces a new cluster from a single node, as if the quorum were lost for good: by a request while
+//! the node runs, or by its directory while it is down.
 //!
-//! The node is then a cluster of its own, and only has to serve the state that it holds. The others continue
-//! without it. So there is one such node in a run, and only one that the others can spare.
+//! The node is then a cluster of its own, and only has to serve the state that it holds. The others
+//! continue without it. So there is one such node in a run, and only one that the others can spare.
 
 use core::time::Duration;
 
@@ -25,8 +25,8 @@ impl World<'_> {
     /// With `by_directory`, the node is crashed and its directory is recovered.
     pub(super) fn force_new_cluster(&mut self, node: usize, lasting: Duration, by_directory: bool) {
         let is_twin = |other: usize| other != node && self.names[other] == self.names[node];
-        let another =
-            (0..self.nodes.len()).any(|other| is_twin(other) || self.nodes[other].forces_new_cluster);
+        let another = (0..self.nodes.len())
+            .any(|other| is_twin(other) || self.nodes[other].forces_new_cluster);
         if another || !self.nodes[node].was_member || !self.can_lose_state(node) {
             return;
         }
@@ -69,7 +69,9 @@ impl World<'_> {
             }
             if recoverer.set_aside().is_some() {
                 self.coverage.count("recovery: of a directory");
-                self.say(&[node], || format!("a new cluster is forced from the directory of {}", name(node)));
+                self.say(&[node], || {
+                    format!("a new cluster is forced from the directory of {}", name(node))
+                });
                 break;
             }
             if ops.is_empty() {

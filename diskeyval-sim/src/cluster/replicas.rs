@@ -1,7 +1,8 @@
 //! Nodes that come and go: the replicas of a run with discovery.
 //!
-//! A replica is a place for a process, with an address and a volume. A process that finds no id on the volume draws a new one, and is
-//! a new node, with the next number. So a replica is one node after the other.
+//! A replica is a place for a process, with an address and a volume. A process that finds no id on
+//! the volume draws a new one, and is a new node, with the next number. So a replica is one node
+//! after the other.
 
 use core::time::Duration;
 
@@ -26,7 +27,8 @@ use crate::workload::program::BUDGET;
 pub(crate) struct Fleet {
     pub(crate) dns: Dns,
     replicas: Vec<Replica>,
-    /// The number of the cluster that new nodes of the first environment belong to. Those of the second have the next one.
+    /// The number of the cluster that new nodes of the first environment belong to. Those of the
+    /// second have the next one.
     cluster: usize,
     /// Whether that cluster has committed anything.
     pub(crate) is_founded: bool,
@@ -87,7 +89,8 @@ impl World<'_> {
         }
     }
 
-    /// Creates a replica with a new address and an empty volume, and does not start it. Its id may be lower than all drawn ones.
+    /// Creates a replica with a new address and an empty volume, and does not start it. Its id may
+    /// be lower than all drawn ones.
     pub(crate) fn create_replica(&mut self, environment: Environment, has_low_id: bool) -> usize {
         let id = self.draw_id(has_low_id);
         self.create_replica_as(environment, id, None)
@@ -100,7 +103,12 @@ impl World<'_> {
     }
 
     /// If the platform has zones, and none is given, it draws one.
-    fn create_replica_as(&mut self, environment: Environment, id: NodeId, zone: Option<usize>) -> usize {
+    fn create_replica_as(
+        &mut self,
+        environment: Environment,
+        id: NodeId,
+        zone: Option<usize>,
+    ) -> usize {
         let zones = self.variants.discovery.map_or(0, |discovery| discovery.zones);
         let zone = zone.or_else(|| (zones > 0).then(|| self.noise.place(zones)));
         let replica = self.fleet.replicas.len();
@@ -126,8 +134,11 @@ impl World<'_> {
     }
 
     fn options_of(&self, replica: usize, id: &NodeId, host: &str) -> options::Options {
-        let own =
-            (self.zone_of(replica), self.is_temporary(replica) && !self.setting.memory, self.fleet.voters);
+        let own = (
+            self.zone_of(replica),
+            self.is_temporary(replica) && !self.setting.memory,
+            self.fleet.voters,
+        );
         options::of_replica(
             &self.setting,
             &self.variants,
@@ -140,14 +151,19 @@ impl World<'_> {
 
     pub(crate) fn set_voters(&mut self, voters: usize) {
         let former = core::mem::replace(&mut self.fleet.voters, voters);
-        self.conduct.replicas.expect_voters(if self.fleet.is_founded { former.min(voters) } else { voters });
+        self.conduct.replicas.expect_voters(if self.fleet.is_founded {
+            former.min(voters)
+        } else {
+            voters
+        });
     }
 
     /// Gives the next process of a replica the present options, and this kind of directory.
     pub(crate) fn configure_replica(&mut self, replica: usize, is_temporary: bool) {
         self.fleet.replicas[replica].is_temporary = is_temporary;
         let node = self.node_of(replica);
-        self.nodes[node].settings = self.options_of(replica, &self.id(node), &self.host_of(replica)).0;
+        self.nodes[node].settings =
+            self.options_of(replica, &self.id(node), &self.host_of(replica)).0;
     }
 
     /// Takes the option `bootstrap` from the next processes of a replica.
@@ -179,12 +195,15 @@ impl World<'_> {
         self.nodes[to].disk = self.nodes[from].disk.clone();
         self.nodes[to].disk.crash(now, false, &mut self.noise);
         self.nodes[to].disk.heal(now);
-        self.say(&[from, to], || format!("the volume of {} is copied for {}", name(from), name(to)));
+        self.say(&[from, to], || {
+            format!("the volume of {} is copied for {}", name(from), name(to))
+        });
         self.check(|checker| checker.copied(now, from, to));
         replica
     }
 
-    /// Lets a replica that has not started yet speak only the protocol of the release before, as long as it keeps its id.
+    /// Lets a replica that has not started yet speak only the protocol of the release before, as
+    /// long as it keeps its id.
     pub(crate) fn downgrade_replica(&mut self, replica: usize) {
         let node = self.node_of(replica);
         self.say(&[node], || format!("{} speaks the protocol of the release before", name(node)));
@@ -212,7 +231,8 @@ impl World<'_> {
         self.kill(self.node_of(replica), Death::Process);
     }
 
-    /// Lets the machine of a replica lose its power, so that its peers learn nothing, and does not start it again.
+    /// Lets the machine of a replica lose its power, so that its peers learn nothing, and does not
+    /// start it again.
     pub(crate) fn power_off(&mut self, replica: usize) {
         self.fleet.replicas[replica].should_run = false;
         self.kill(self.node_of(replica), Death::Vanish);
@@ -244,7 +264,8 @@ impl World<'_> {
         self.fleet.is_founded = false;
     }
 
-    /// Lets the machine of a node vanish, if the cluster can spare it. Its replica returns on another one, with an empty volume.
+    /// Lets the machine of a node vanish, if the cluster can spare it. Its replica returns on
+    /// another one, with an empty volume.
     pub(super) fn reschedule(&mut self, node: usize, lasting: Duration) {
         let Some(replica) =
             self.nodes[node].replica.filter(|_| self.is_up(node) && self.can_lose_state(node))
@@ -257,7 +278,8 @@ impl World<'_> {
         self.undo_in(lasting, Undo::Restart(node));
     }
 
-    /// Returns the node that starts in the place of this one, or `None` if the platform wants no process there.
+    /// Returns the node that starts in the place of this one, or `None` if the platform wants no
+    /// process there.
     pub(super) fn node_to_start(&mut self, node: usize) -> Option<usize> {
         let Some(replica) = self.nodes[node].replica else { return Some(node) };
         let Replica { node, should_run, .. } = self.fleet.replicas[replica];
@@ -266,7 +288,8 @@ impl World<'_> {
         }
         let this = &self.nodes[node];
         let stored = this.disk.superblock().and_then(|bytes| node_of_superblock(&bytes));
-        let node = if this.life == 0 || stored.is_some() { node } else { self.succeed(replica, node) };
+        let node =
+            if this.life == 0 || stored.is_some() { node } else { self.succeed(replica, node) };
         if self
             .variants
             .discovery
@@ -284,7 +307,8 @@ impl World<'_> {
         let id = self.draw_id(false);
         let node = self.add_node_of(replica, id, self.nodes[former].host.clone());
         let [former_node, next] = self.nodes.get_disjoint_mut([former, node]).expect("two nodes");
-        (next.disk, next.clock) = (core::mem::take(&mut former_node.disk), former_node.clock.clone());
+        (next.disk, next.clock) =
+            (core::mem::take(&mut former_node.disk), former_node.clock.clone());
         self.network.hand_over(former, node);
         if self.nodes[former].has_damaged_disk && self.nodes[node].disk.has_files() {
             self.is_damaged(node, "the id cannot be read");
@@ -295,7 +319,8 @@ impl World<'_> {
 
     /// Lets a process look up the name, as its thread for that does.
     pub(super) fn resolve_name(&mut self, node: usize, life: u32) {
-        let (Some(replica), Some(discovery)) = (self.nodes[node].replica, self.variants.discovery) else {
+        let (Some(replica), Some(discovery)) = (self.nodes[node].replica, self.variants.discovery)
+        else {
             return;
         };
         if !self.is_up(node) || self.nodes[node].life != life {
@@ -303,10 +328,16 @@ impl World<'_> {
         }
         let hosts = self.fleet.dns.resolve(self.now, replica, &mut self.noise);
         let addresses: Vec<Address> = hosts.into_iter().map(options::address_at).collect();
-        if self.fleet.replicas[replica].resolved.as_ref() != Some(&addresses) && !self.nodes[node].frozen {
+        if self.fleet.replicas[replica].resolved.as_ref() != Some(&addresses)
+            && !self.nodes[node].frozen
+        {
             self.fleet.replicas[replica].resolved = Some(addresses.clone());
             let trouble = addresses.is_empty().then(|| "the name does not resolve".into());
-            self.ask(node, Request::OwnAddress(Some(options::address_at(&self.nodes[node].host))), BUDGET);
+            self.ask(
+                node,
+                Request::OwnAddress(Some(options::address_at(&self.nodes[node].host))),
+                BUDGET,
+            );
             self.ask(node, Request::Discovered { addresses, trouble }, BUDGET);
         }
         self.schedule_in(Duration::from_secs(1) / discovery.haste, Due::Resolve { node, life });
@@ -314,7 +345,8 @@ impl World<'_> {
 
     /// Shows a new list of members in the log of a replica to the rules.
     pub(super) fn see_members_of_replica(&mut self, node: usize) {
-        let (Some(members), Some(own)) = (&self.nodes[node].members, self.environment_of(node)) else {
+        let (Some(members), Some(own)) = (&self.nodes[node].members, self.environment_of(node))
+        else {
             return;
         };
         let is_foreign = |id: &NodeId| {
@@ -332,7 +364,8 @@ impl World<'_> {
         self.judge(checked);
     }
 
-    /// Notes a decision of a replica, which may be the cue for the steps of the plan. The reason of a leader that steps down is none.
+    /// Notes a decision of a replica, which may be the cue for the steps of the plan. The reason of
+    /// a leader that steps down is none.
     pub(super) fn see_decision(&mut self, node: usize, what: &str) {
         if let Some(replica) = self.nodes[node].replica.filter(|_| !what.starts_with(STEPS_DOWN)) {
             self.fleet.decisions.push((replica, what.into()));
@@ -362,7 +395,8 @@ impl World<'_> {
         self.fleet.replicas[replica].zone
     }
 
-    /// Returns whether a replica that is asked to stop leaves the cluster, since nothing of it comes back.
+    /// Returns whether a replica that is asked to stop leaves the cluster, since nothing of it
+    /// comes back.
     pub(crate) fn stops_for_good(&self) -> bool {
         self.setting.memory || self.variants.discovery.is_some_and(|discovery| discovery.temporary)
     }
@@ -414,7 +448,8 @@ impl World<'_> {
                 let mut places: Vec<usize> =
                     nodes.filter(|node| self.is_present(*node) && self.is_ours(*node)).collect();
                 if places.len() > MAX_MEMBERS {
-                    // A plan names at most seven places, and the newest replicas are likely to be observers.
+                    // A plan names at most seven places, and the newest replicas are likely to be
+                    // observers.
                     let last = places.len() - 1;
                     (0..3).for_each(|nth| places.swap(2 * nth + 1, last - nth));
                 }
@@ -423,7 +458,8 @@ impl World<'_> {
         }
     }
 
-    /// Returns the replica that a dial reaches if its host stands for all of them: the name itself, or a load balancer.
+    /// Returns the replica that a dial reaches if its host stands for all of them: the name itself,
+    /// or a load balancer.
     pub(super) fn any_replica_at(&mut self, host: &str) -> Option<usize> {
         let is_balanced = host == BALANCER && self.fleet.dns.listing == Listing::Balanced;
         let running = self.running(0);
@@ -447,7 +483,11 @@ impl World<'_> {
     }
 
     /// Returns whether a voter runs, or is going to, with all that it has stored.
-    fn is_intact(&self, (id, bound): &(NodeId, Option<Incarnation>), without: Option<usize>) -> bool {
+    fn is_intact(
+        &self,
+        (id, bound): &(NodeId, Option<Incarnation>),
+        without: Option<usize>,
+    ) -> bool {
         let is_it = |(node, this): (usize, &Node)| {
             let stays = |replica: usize| {
                 self.fleet.replicas[replica].should_run && !(self.setting.memory && this.stopping)
@@ -463,7 +503,8 @@ impl World<'_> {
         self.nodes.iter().enumerate().any(is_it)
     }
 
-    /// Returns whether the latest voters have a majority of intact replicas, also `without` one node. That holds before any bootstrap.
+    /// Returns whether the latest voters have a majority of intact replicas, also `without` one
+    /// node. That holds before any bootstrap.
     pub(crate) fn keeps_majority_of_replicas(&self, without: Option<usize>) -> bool {
         let Some(members) = self.latest_members() else { return !self.fleet.is_founded };
         // Voters stand for election by their own logs, which may lack what a learner has.
@@ -473,7 +514,8 @@ impl World<'_> {
         let all = [Some(members), self.latest_members_among(votes)].into_iter().flatten();
         all.flat_map(|members| [&members.seats, &members.outgoing]).all(|seats| {
             seats.is_empty()
-                || seats.iter().filter(|seat| self.is_intact(seat, without)).count() > seats.len() / 2
+                || seats.iter().filter(|seat| self.is_intact(seat, without)).count()
+                    > seats.len() / 2
         })
     }
 
@@ -483,16 +525,21 @@ impl World<'_> {
     }
 
     /// Counts something that happens during a bootstrap, or while a voter is being replaced.
-    pub(super) fn count_during_change(&mut self, [founding, replacement]: [Option<&'static str>; 2]) {
+    pub(super) fn count_during_change(
+        &mut self,
+        [founding, replacement]: [Option<&'static str>; 2],
+    ) {
         if self.variants.discovery.is_none() {
             return;
         }
         let is_replacing = || {
             self.latest_members().is_some_and(|members| {
-                !members.outgoing.is_empty() || !members.seats.iter().all(|seat| self.is_intact(seat, None))
+                !members.outgoing.is_empty()
+                    || !members.seats.iter().all(|seat| self.is_intact(seat, None))
             })
         };
-        let name = if self.fleet.is_founded { replacement.filter(|_| is_replacing()) } else { founding };
+        let name =
+            if self.fleet.is_founded { replacement.filter(|_| is_replacing()) } else { founding };
         name.into_iter().for_each(|name| self.coverage.count(name));
     }
 

@@ -1,7 +1,8 @@
 //! Measures what a node accepts before the node can know that its disk is full.
 //!
-//! A node asks for a new segment when it moves on to the preallocated one. Until the disk refuses, the node accepts all writes.
-//! These writes may reach into the second half of the last segment, which is the reserve for votes and membership changes.
+//! A node asks for a new segment when it moves on to the preallocated one. Until the disk refuses,
+//! the node accepts all writes. These writes may reach into the second half of the last segment,
+//! which is the reserve for votes and membership changes.
 
 use diskeyval_core::Engine;
 use diskeyval_proto::Record;

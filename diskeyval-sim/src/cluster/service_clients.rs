@@ -1,4 +1,5 @@
-//! The remote clients of a service, as a platform runs them: replicas with one name, signals, deploys, and writes that arrive late.
+//! The remote clients of a service, as a platform runs them: replicas with one name, signals,
+//! deploys, and writes that arrive late.
 
 use core::time::Duration;
 
@@ -51,7 +52,8 @@ impl World<'_> {
     }
 
     pub(super) fn disturb_clients(&mut self, fault: OfClients, lasting: Duration) {
-        let clients = (0..self.clients.len()).filter(|client| self.clients[*client].takes_signals());
+        let clients =
+            (0..self.clients.len()).filter(|client| self.clients[*client].takes_signals());
         let mut clients: Vec<usize> = clients.collect();
         match fault {
             OfClients::Terminate { client } => {
@@ -96,10 +98,17 @@ impl World<'_> {
 
     /// Returns how long the locks of a replica can outlive its pause, if it holds any.
     pub(super) fn life_of_locks(&self, place: Place) -> Option<Duration> {
-        let replica =
-            self.clients.iter().find(|it| Place::Client(it.number) == place && it.shared_name.is_some())?;
-        let remaining =
-            replica.driver.context().held_locks().into_iter().map(|(_, remaining)| remaining).max()?;
+        let replica = self
+            .clients
+            .iter()
+            .find(|it| Place::Client(it.number) == place && it.shared_name.is_some())?;
+        let remaining = replica
+            .driver
+            .context()
+            .held_locks()
+            .into_iter()
+            .map(|(_, remaining)| remaining)
+            .max()?;
         // A lock that is renewed in time has over half of its time to live left.
         (!remaining.is_zero()).then_some(remaining * 2)
     }
@@ -107,14 +116,18 @@ impl World<'_> {
     /// A process has made a request. Chooses the write that arrives late, and notes its rivals.
     pub(super) fn aim_late_write(&mut self, place: Place, ticket: Ticket, request: &Request) {
         let keys = || changed_keys(request, None).into_iter().map(|(key, _)| key);
-        for client in self.clients.iter_mut().filter(|client| Place::Client(client.number) != place) {
+        for client in self.clients.iter_mut().filter(|client| Place::Client(client.number) != place)
+        {
             if let Some(late) =
                 client.late_write.as_mut().filter(|late| keys().any(|key| late.keys.contains(&key)))
             {
                 late.rivals.push(ticket);
             }
         }
-        let Some((writes, beyond)) = self.conditions.late_write.filter(|_| self.has_faults()) else { return };
+        let Some((writes, beyond)) = self.conditions.late_write.filter(|_| self.has_faults())
+        else {
+            return;
+        };
         let sender = self.clients.iter().position(|client| Place::Client(client.number) == place);
         let Some((sender, life)) = sender.zip(self.life_of_locks(place)) else { return };
         if keys().next().is_none() || self.clients[sender].late_write.is_some() {
@@ -123,7 +136,8 @@ impl World<'_> {
         self.conditions.late_write = writes.checked_sub(1).map(|writes| (writes, beyond));
         if writes == 0 {
             let pause = Some(self.prolong_faults(life, beyond));
-            let late = LateWrite { keys: keys().collect(), rivals: Vec::new(), pause, sent: Vec::new() };
+            let late =
+                LateWrite { keys: keys().collect(), rivals: Vec::new(), pause, sent: Vec::new() };
             self.clients[sender].late_write = Some(late);
         }
     }
@@ -132,7 +146,8 @@ impl World<'_> {
     pub(super) fn hold_late_writer(&mut self, client: usize) {
         let Some(late) = &mut self.clients[client].late_write else { return };
         let Some(pause) = late.pause.take() else { return };
-        let (key, number) = (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
+        let (key, number) =
+            (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
         self.narrate(|| format!("the write of `{key}` by c{number} is delayed in the network"));
         self.pause_client(client as u64, pause);
         // The node refuses the write once its sender has gone on.
@@ -144,7 +159,10 @@ impl World<'_> {
         let has_written = matches!(answer, Answer::Written(Ok(_)) | Answer::Batched(Ok(_)));
         for client in 0..self.clients.len() {
             if has_written
-                && self.clients[client].late_write.as_ref().is_some_and(|late| late.rivals.contains(&ticket))
+                && self.clients[client]
+                    .late_write
+                    .as_ref()
+                    .is_some_and(|late| late.rivals.contains(&ticket))
             {
                 self.schedule(self.now, Due::Client(client, ClientDue::Deliver));
             }
@@ -154,7 +172,8 @@ impl World<'_> {
     /// Lets go of what the network has kept back. That arrives even if its sender has died.
     pub(super) fn deliver_late_write(&mut self, client: usize) {
         let Some(late) = self.clients[client].late_write.take() else { return };
-        let (key, number) = (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
+        let (key, number) =
+            (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
         self.narrate(|| format!("the delayed write of `{key}` by c{number} goes on to its node"));
         for (end, bytes, marks) in late.sent {
             self.with_network(|network, now, noise| network.send(now, end, bytes, marks, noise));

@@ -1,4 +1,5 @@
-//! The faults that only the program of a user notices: signals, exits, a new version, slow or hung tasks, a wrong time of day.
+//! The faults that only the program of a user notices: signals, exits, a new version, slow or hung
+//! tasks, a wrong time of day.
 
 use core::time::Duration;
 
@@ -26,7 +27,9 @@ impl World<'_> {
     }
 
     pub(super) fn slow_down_tasks(&mut self, delay: Duration, lasting: Duration) {
-        self.say(&[], || format!("for {lasting:.1?}, tasks run in another order, and up to {delay:?} late"));
+        self.say(&[], || {
+            format!("for {lasting:.1?}, tasks run in another order, and up to {delay:?} late")
+        });
         self.conditions.slow_tasks = Some((self.end_of_fault(lasting), delay));
     }
 
@@ -41,21 +44,28 @@ impl World<'_> {
 
     /// Returns `true` during the fault phase.
     pub(super) fn has_faults(&self) -> bool {
-        self.phase == 0 && matches!(self.cue, Cue::Given { .. }) && self.now < Time(0) + self.setting.hostile
+        self.phase == 0
+            && matches!(self.cue, Cue::Given { .. })
+            && self.now < Time(0) + self.setting.hostile
     }
 
-    /// Ends a process whose `main` has returned. A node runs on if the cluster has to keep it, and only its program starts again.
+    /// Ends a process whose `main` has returned. A node runs on if the cluster has to keep it, and
+    /// only its program starts again.
     pub(super) fn exit(&mut self, place: Place, waits_for_node: bool) {
         let has_faults = self.has_faults();
         match place {
-            Place::Node(node) if self.nodes[node].driver.as_ref().is_some_and(|it| it.has_ended()) => {
+            Place::Node(node)
+                if self.nodes[node].driver.as_ref().is_some_and(|it| it.has_ended()) =>
+            {
                 self.end(node, Death::Process, RESTART)
             }
             _ if waits_for_node => {}
             Place::Client(number) if self.conditions.signalled.contains(&place) => {
                 self.kill_client(number, RESTART)
             }
-            Place::Node(node) if has_faults && (!self.stops_for_good() || self.can_lose_state(node)) => {
+            Place::Node(node)
+                if has_faults && (!self.stops_for_good() || self.can_lose_state(node)) =>
+            {
                 self.see_fault();
                 self.end(node, Death::Process, RESTART_DELAY);
             }
@@ -88,7 +98,9 @@ impl World<'_> {
     }
 
     pub(super) fn drop_requests(&mut self, lasting: Duration) {
-        self.say(&[], || format!("for {lasting:.1?}, clients leave, and their requests are dropped"));
+        self.say(&[], || {
+            format!("for {lasting:.1?}, clients leave, and their requests are dropped")
+        });
         self.conditions.drops_requests = Some(self.end_of_fault(lasting));
     }
 
@@ -106,7 +118,8 @@ impl World<'_> {
         }
     }
 
-    /// Lets the next process of a node run the second version. Returns `false` if that changes nothing.
+    /// Lets the next process of a node run the second version. Returns `false` if that changes
+    /// nothing.
     pub(super) fn give_next_version(&mut self, node: usize) -> bool {
         let is_new = self.conditions.has_versions && self.conditions.deployed.insert(node);
         if is_new {
@@ -116,7 +129,8 @@ impl World<'_> {
     }
 
     pub(super) fn terminate(&mut self, node: usize, lasting: Duration) {
-        // Without disks, the cluster may no longer be able to spare the node by the time that the program stops it.
+        // Without disks, the cluster may no longer be able to spare the node by the time that the
+        // program stops it.
         match if self.setting.memory { Signalled::Nobody } else { self.signal(node) } {
             Signalled::Nobody => self.die(node, Death::Process, lasting),
             Signalled::Library => self.stop_for_program(node),

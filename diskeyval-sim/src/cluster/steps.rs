@@ -1,4 +1,5 @@
-//! Shows what happens next in a world, and adds faults to a world that runs. The explorer uses both.
+//! Shows what happens next in a world, and adds faults to a world that runs. The explorer uses
+//! both.
 
 use super::{Due, World};
 use crate::env::network::{self, Party};
@@ -39,16 +40,20 @@ impl World<'_> {
         match *due {
             Due::Network(network::Due::Arrive(end)) => match self.network.delivers(end, at)? {
                 (Party::Node(from), Party::Node(to)) => Some(Upcoming::Message { from, to }),
-                (Party::Node(node), Party::Client(client)) | (Party::Client(client), Party::Node(node)) => {
+                (Party::Node(node), Party::Client(client))
+                | (Party::Client(client), Party::Node(node)) => {
                     Some(Upcoming::ClientMessage { client, node })
                 }
                 _ => None,
             },
-            Due::Disk { node, .. } => self.nodes[node].disk.completes_at(at).then_some(Upcoming::Disk(node)),
+            Due::Disk { node, .. } => {
+                self.nodes[node].disk.completes_at(at).then_some(Upcoming::Disk(node))
+            }
             Due::Wake(node) => {
                 let this = &self.nodes[node];
                 let is_due = this.engine()?.deadline()?.at <= this.clock.read(at);
-                (is_due && this.wakes_at == Some(at) && !this.frozen).then_some(Upcoming::Timer(node))
+                (is_due && this.wakes_at == Some(at) && !this.frozen)
+                    .then_some(Upcoming::Timer(node))
             }
             _ => None,
         }
@@ -57,7 +62,8 @@ impl World<'_> {
     /// Returns whether the election timer of a node could fire at this time, with less jitter.
     pub(crate) fn may_time_out(&self, node: usize, at: Time) -> bool {
         let this = &self.nodes[node];
-        !this.frozen && this.engine().is_some_and(|engine| engine.may_time_out(this.clock.reckon(at)))
+        !this.frozen
+            && this.engine().is_some_and(|engine| engine.may_time_out(this.clock.reckon(at)))
     }
 
     /// Returns whether a power cut could lose data that a node has written.
@@ -65,10 +71,14 @@ impl World<'_> {
         self.nodes[node].disk.has_unsynced_data()
     }
 
-    /// Adds a fault to the plan. It must be later than now, and earlier than the next step, to happen as it would in a replay.
+    /// Adds a fault to the plan. It must be later than now, and earlier than the next step, to
+    /// happen as it would in a replay.
     pub(crate) fn add(&mut self, deed: &Deed) {
         let at = Time(0) + deed.at;
-        assert!(self.now < at && self.next_step().is_none_or(|next| at < next), "a time of its own");
+        assert!(
+            self.now < at && self.next_step().is_none_or(|next| at < next),
+            "a time of its own"
+        );
         self.schedule(at, Due::Step(self.steps.len()));
         self.steps.push(Step::of(deed, &self.setting).expect("a fault"));
     }

@@ -1,4 +1,5 @@
-//! A turn of a node: passes the inputs to its driver, carries out the effects, and checks and hashes them.
+//! A turn of a node: passes the inputs to its driver, carries out the effects, and checks and
+//! hashes them.
 
 use core::time::Duration;
 
@@ -41,8 +42,8 @@ impl World<'_> {
         let role = this.last.map_or(RaftRole::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
             this.last.filter(|_| role == RaftRole::Leader && !self.byzantine_peers.is_empty());
-        let before =
-            with_byzantine_peers.and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
+        let before = with_byzantine_peers
+            .and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
         let clock = this.clock.look(self.now);
         self.coverage.count_inputs(this.inbox.len());
         scratch.output.tape = self.guests.recorders().map(|_| Default::default());
@@ -149,7 +150,9 @@ impl World<'_> {
 
     /// Counts a commit of a follower that its leader has not made yet.
     fn count_shared_commit(&mut self, follower: &Vitals) {
-        let Some(leader) = self.leader().and_then(|(leader, _)| self.engine(leader)) else { return };
+        let Some(leader) = self.leader().and_then(|(leader, _)| self.engine(leader)) else {
+            return;
+        };
         let Vitals { term, commit, .. } = leader.vitals();
         if term != follower.term || commit >= follower.commit {
             return;
@@ -209,8 +212,8 @@ impl World<'_> {
         let Some(engine) = this.engine() else { return };
         let vitals = engine.vitals();
         let is_admitted = engine.is_member() && engine.journal().1 == engine.journal_durable();
-        // As long as its log is not fully durable, it may lose the entry that admitted it: the others have
-        // committed that without it.
+        // As long as its log is not fully durable, it may lose the entry that admitted it: the
+        // others have committed that without it.
         if !this.was_member && is_admitted {
             this.was_member = true;
             if this.was_reset {
@@ -244,12 +247,14 @@ impl World<'_> {
         let conduct = self.conduct.turn(&turn, role == RaftRole::Leader, &self.names, members);
         let is_watched = before != Some(vitals) && self.variants.init().is_some();
         let needs_permission = self.variants.discovery.is_some() || !self.setting.memory;
-        let start = if is_watched { self.conduct.inits.turn(&turn, needs_permission) } else { Ok(()) };
+        let start =
+            if is_watched { self.conduct.inits.turn(&turn, needs_permission) } else { Ok(()) };
         self.violation = self.violation.take().or(start.err()).or(checked.err());
         self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);
-            if vitals.role == RaftRole::Follower && before.is_some_and(|before| before.commit < vitals.commit)
+            if vitals.role == RaftRole::Follower
+                && before.is_some_and(|before| before.commit < vitals.commit)
             {
                 self.count_shared_commit(&vitals);
             }
@@ -262,8 +267,8 @@ impl World<'_> {
             );
         }
         if self.is_traced {
-            let changed =
-                before.is_none_or(|before| (before.role, before.term) != (vitals.role, vitals.term));
+            let changed = before
+                .is_none_or(|before| (before.role, before.term) != (vitals.role, vitals.term));
             if changed {
                 self.note(What::Role { node, role: vitals.role, term: vitals.term });
             }

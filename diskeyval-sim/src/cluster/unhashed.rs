@@ -3,8 +3,8 @@
 use core::hash::{Hash, Hasher};
 use core::ops::{Deref, DerefMut};
 
-/// A value that does not tell two states of the explorer apart: it is constant in the fault phase, empty between steps, or only a
-/// record of the past.
+/// A value that does not tell two states of the explorer apart: it is constant in the fault phase,
+/// empty between steps, or only a record of the past.
 #[derive(Clone, Default)]
 pub(crate) struct Unhashed<T>(pub(crate) T);
 

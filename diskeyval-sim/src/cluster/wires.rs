@@ -4,7 +4,9 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin, Term};
+use diskeyval_core::{
+    Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin, Term,
+};
 use diskeyval_proto::inspect::{Claim, Ear, Word};
 
 use super::{Due, World};
@@ -16,7 +18,10 @@ use crate::trace::observe::Time;
 
 impl World<'_> {
     /// Calls the network, and passes on what that causes.
-    pub(super) fn with_network(&mut self, call: impl FnOnce(&mut Network<Ear>, Time, &mut Choices<'_>)) {
+    pub(super) fn with_network(
+        &mut self,
+        call: impl FnOnce(&mut Network<Ear>, Time, &mut Choices<'_>),
+    ) {
         call(&mut self.network, self.now, &mut self.noise);
         while let Some(event) = self.network.next_event() {
             self.pass_on(event);
@@ -48,7 +53,9 @@ impl World<'_> {
                 let why = CloseReason::Broken("reset".into());
                 self.give_party(party, Input::Closed { conn: ConnId(end.number()), why });
             }
-            Event::Lost(marks) => marks.into_iter().for_each(|(word, _)| self.note(What::Lose { word })),
+            Event::Lost(marks) => {
+                marks.into_iter().for_each(|(word, _)| self.note(What::Lose { word }))
+            }
             Event::Torn => self.coverage.count("stream: torn"),
             Event::Full => self.coverage.count("stream: full"),
             Event::Blocked { from, to } => self.note(What::Block { from, to }),
@@ -82,7 +89,8 @@ impl World<'_> {
 
     /// Returns the node that listens at an address.
     pub(super) fn node_at(&mut self, address: &Address) -> Option<usize> {
-        let listens = |node: &usize| self.nodes[*node].host == address.host() && self.is_present(*node);
+        let listens =
+            |node: &usize| self.nodes[*node].host == address.host() && self.is_present(*node);
         (0..self.nodes.len()).find(listens).or_else(|| self.any_replica_at(address.host()))
     }
 
@@ -96,7 +104,8 @@ impl World<'_> {
     ) {
         *self.fleet.dials += 1;
         let answered = self.node_at(address).and_then(|to| {
-            let checked = self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to, peer);
+            let checked =
+                self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to, peer);
             self.judge(checked);
             let takes = self.network.round_trip(node, to, &mut self.noise)?;
             (takes <= within && !self.nodes[to].is_mute()).then_some((takes, to))
@@ -128,7 +137,10 @@ impl World<'_> {
     /// Connects a process to the node that it has dialled.
     pub(super) fn connect(&mut self, dialler: Party, who: Identity, dial: DialId, to: usize) {
         let end = self.network.connect(dialler, Party::Node(to));
-        self.give(to, Input::Opened { conn: ConnId(end.other().number()), who, origin: Origin::Accepted });
+        self.give(
+            to,
+            Input::Opened { conn: ConnId(end.other().number()), who, origin: Origin::Accepted },
+        );
         let (who, origin) = (Identity::Node(self.id(to)), Origin::Dialled(dial));
         self.give_party(dialler, Input::Opened { conn: ConnId(end.number()), who, origin });
     }
@@ -140,8 +152,15 @@ impl World<'_> {
 
     // Messages.
 
-    /// Sends bytes of a node. Adds the messages that end in them to `words`, if they go to another node.
-    pub(super) fn send(&mut self, node: usize, end: End, bytes: Bytes, words: &mut Vec<(usize, Word)>) {
+    /// Sends bytes of a node. Adds the messages that end in them to `words`, if they go to another
+    /// node.
+    pub(super) fn send(
+        &mut self,
+        node: usize,
+        end: End,
+        bytes: Bytes,
+        words: &mut Vec<(usize, Word)>,
+    ) {
         let Some(receiver) = self.network.party(end.other()) else { return };
         self.hash.update(&bytes);
         let mut marks = Vec::new();
@@ -157,9 +176,11 @@ impl World<'_> {
                 while let Some((mark, word)) = self.next_word(end) {
                     self.see_word(node, (to, end.other()), mark, &word);
                     marks.push(mark);
-                    // A vote on the connection of a process that has ended is no vote for the next process.
-                    let is_vote =
-                        || matches!(word.claim(), Claim::VoteReply { pre: false, granted: true, .. });
+                    // A vote on the connection of a process that has ended is no vote for the next
+                    // process.
+                    let is_vote = || {
+                        matches!(word.claim(), Claim::VoteReply { pre: false, granted: true, .. })
+                    };
                     if self.network.is_open(end.other()) || !is_vote() {
                         words.push((to, word));
                     }
@@ -183,15 +204,25 @@ impl World<'_> {
         Some(((*self.words, word.index()), word))
     }
 
-    fn see_word(&mut self, from: usize, (to, reader): (usize, End), (number, _): Mark, word: &Word) {
-        let incarnation = |node: usize| self.nodes[node].engine().map(|engine| engine.status().incarnation);
+    fn see_word(
+        &mut self,
+        from: usize,
+        (to, reader): (usize, End),
+        (number, _): Mark,
+        word: &Word,
+    ) {
+        let incarnation =
+            |node: usize| self.nodes[node].engine().map(|engine| engine.status().incarnation);
         match word.claim() {
             Claim::VoteRequest { term, pre: false, .. } => {
                 self.conduct.votes.asks(from, incarnation(from), term)
             }
-            // A Byzantine peer asks in the name of others, and a directory that is put back has an earlier term.
+            // A Byzantine peer asks in the name of others, and a directory that is put back has an
+            // earlier term.
             Claim::VoteReply { term, pre: false, granted: true }
-                if self.network.is_open(reader) && self.byzantine_peers.is_empty() && !self.setting.ruin =>
+                if self.network.is_open(reader)
+                    && self.byzantine_peers.is_empty()
+                    && !self.setting.ruin =>
             {
                 self.judge(self.conduct.votes.grants(from, term, to, incarnation(to)));
             }
@@ -208,7 +239,9 @@ impl World<'_> {
     /// Closes a connection, as the engine at an end has asked.
     pub(super) fn close(&mut self, end: End, why: &CloseReason) {
         let peer = |end: End| match self.network.party(end)? {
-            Party::Node(node) => Some(Peer::Node { node, was_old: self.nodes[node].old_until > Time(0) }),
+            Party::Node(node) => {
+                Some(Peer::Node { node, was_old: self.nodes[node].old_until > Time(0) })
+            }
             Party::Client(client) => Some(Peer::Client(self.clients[client].number)),
             Party::Byzantine(_) => None,
         };
@@ -229,19 +262,21 @@ impl World<'_> {
         self.with_network(|network, now, _| network.close(now, end));
     }
 
-    /// Returns whether `member` has a twin, and `node` has no reason to prefer that: it has its first leader, and no fault has hit.
+    /// Returns whether `member` has a twin, and `node` has no reason to prefer that: it has its
+    /// first leader, and no fault has hit.
     fn has_to_keep_link(&self, node: usize, member: usize) -> bool {
         let has_twin = member == 0 && self.setting.reshape.is_some_and(|reshape| reshape.twin);
         let seat = (self.names[member].clone(), self.nodes[member].incarnation);
-        let has_seat = self.nodes[node].members.as_ref().is_some_and(|members| members.seats.contains(&seat));
+        let has_seat =
+            self.nodes[node].members.as_ref().is_some_and(|members| members.seats.contains(&seat));
         let has_first_leader = self
             .engine(node)
             .is_some_and(|engine| engine.leader().is_some() && engine.vitals().term == Term(1));
         has_twin && has_seat && has_first_leader && self.has_faults() && !self.has_had_faults()
     }
 
-    /// Breaks the connections between two nodes, at about the same time. Some of the bytes in transit are
-    /// lost.
+    /// Breaks the connections between two nodes, at about the same time. Some of the bytes in
+    /// transit are lost.
     pub(super) fn cut(&mut self, one: usize, other: usize) {
         self.note(What::Cut { one, other });
         let ends = self.network.connections(one, |peer| peer == Party::Node(other));

@@ -15,7 +15,8 @@ pub(crate) struct Clock {
     set_at: Time,
     /// Its rate, in per mille of the correct one.
     rate: u64,
-    /// The highest time that its node has seen. The node's time does not advance while the clock shows less.
+    /// The highest time that its node has seen. The node's time does not advance while the clock
+    /// shows less.
     most: u64,
 }
 
@@ -75,8 +76,8 @@ impl Clock {
         Instant::from_nanos(self.nanos(at).max(self.most))
     }
 
-    /// Restores the correct rate and makes up for every jump back. An engine does not accept earlier times:
-    /// after a jump back of an hour, its time would not advance for an hour.
+    /// Restores the correct rate and makes up for every jump back. An engine does not accept
+    /// earlier times: after a jump back of an hour, its time would not advance for an hour.
     pub(crate) fn heal(&mut self, at: Time) {
         self.set_rate(at, PROPER);
         self.shown = self.shown.max(self.most);

@@ -1,5 +1,5 @@
-//! A simulated disk. It carries out one operation after the other, with a delay. A crash loses what was not
-//! synced, or any part of it.
+//! A simulated disk. It carries out one operation after the other, with a delay. A crash loses what
+//! was not synced, or any part of it.
 //!
 //! Each file has a medium and a cache ([`file`]). [`harm`] damages the medium.
 
@@ -123,16 +123,19 @@ impl Disk {
             DiskError::Failed("input/output error".into())
         };
         match what {
-            _ if self.size.is_some_and(|size| self.outgrows(size, what)) => return Err(DiskError::Full),
+            _ if self.size.is_some_and(|size| self.outgrows(size, what)) => {
+                return Err(DiskError::Full);
+            }
             DiskOp::List => {
-                let mut listed: Vec<_> = self.files.iter().map(|(name, file)| (*name, file.size())).collect();
+                let mut listed: Vec<_> =
+                    self.files.iter().map(|(name, file)| (*name, file.size())).collect();
                 let first = chance.place(listed.len().max(1));
                 listed.rotate_left(first);
                 return Ok(DiskDone::Listed(listed));
             }
             DiskOp::Create { file, .. } if self.files.contains_key(file) => {
-                // The engine never creates a file that exists. If it did, it would get this error and would
-                // halt.
+                // The engine never creates a file that exists. If it did, it would get this error
+                // and would halt.
                 return Err(DiskError::Failed(format!("{file} is there already")));
             }
             DiskOp::Create { file, size } => {
@@ -208,8 +211,8 @@ impl Disk {
         growth > 0 && self.files.values().map(File::size).sum::<u64>() + growth > size
     }
 
-    /// Ends the process, and with `power` the machine. Operations that are still queued are lost. The one in
-    /// progress is done, not done, or done in part.
+    /// Ends the process, and with `power` the machine. Operations that are still queued are lost.
+    /// The one in progress is done, not done, or done in part.
     pub(crate) fn crash(&mut self, now: Time, power: bool, chance: &mut Choices<'_>) -> Survived {
         self.complete(now, chance);
         if let Some(job) = self.queue.pop_front() {
@@ -218,8 +221,8 @@ impl Disk {
         self.queue.clear();
         let pending = self.pending();
         if !power {
-            // Written data stays in the cache of the machine, where the next process finds it, although it is
-            // not durable.
+            // Written data stays in the cache of the machine, where the next process finds it,
+            // although it is not durable.
             return Survived { pending, kept: pending };
         }
         let mut luck = self.trouble.survives.take().unwrap_or_else(|| Luck::draw(chance, pending));
@@ -245,7 +248,8 @@ impl Disk {
                     file.write(at, &parts[..first]);
                 }
             }
-            // What it would have synced stays pending, and survives or not like everything that is pending.
+            // What it would have synced stays pending, and survives or not like everything that is
+            // pending.
             DiskOp::Sync { .. } => {}
             DiskOp::Remove { file } | DiskOp::SetAside { file, .. } => {
                 if chance.chance(1, 2) {
@@ -265,11 +269,14 @@ impl Disk {
         *self = Disk { stalled_until: self.stalled_until, slower: self.slower, ..Disk::default() };
     }
 
-    /// Returns the highest format of a slot of the superblock, as a process would read it; 0 if there is none.
+    /// Returns the highest format of a slot of the superblock, as a process would read it; 0 if
+    /// there is none.
     pub(crate) fn superblock_format(&self) -> u16 {
         let Some(file) = self.files.get(&FileName::Superblock) else { return 0 };
         let format = |at: u64| match file.read(at, 10)[..] {
-            [b'd', b'k', b'v', b's', b'u', b'p', b'e', b'r', low, high] => u16::from_le_bytes([low, high]),
+            [b'd', b'k', b'v', b's', b'u', b'p', b'e', b'r', low, high] => {
+                u16::from_le_bytes([low, high])
+            }
             _ => 0,
         };
         format(0).max(format(4096))
@@ -328,7 +335,8 @@ impl Disk {
         self.trouble.full = full;
     }
 
-    /// Chooses which unsynced sectors the next power cut keeps: none, all, the first, or all but the first.
+    /// Chooses which unsynced sectors the next power cut keeps: none, all, the first, or all but
+    /// the first.
     pub(crate) fn choose_what_survives(&mut self, choice: u64) {
         self.trouble.survives = Some(match choice % 4 {
             0 => Luck::None,
@@ -458,7 +466,11 @@ mod tests {
         assert!(done(&mut bench, 499).is_empty());
         bench.disk.heal(Time(300));
         assert_eq!(done(&mut bench, 300), [3]);
-        assert_eq!(bench.ask(400, 7, DiskOp::List), Time(407), "time goes on while nothing is asked");
+        assert_eq!(
+            bench.ask(400, 7, DiskOp::List),
+            Time(407),
+            "time goes on while nothing is asked"
+        );
     }
 
     #[test]
@@ -536,7 +548,10 @@ mod tests {
         bench.disk.fail_next_write();
         assert!(bench.call(write(0, "x")).is_err());
         assert_eq!(bench.read(3), b"abc");
-        assert_eq!(bench.call(DiskOp::Sync { file: FileName::Snapshot(1) }), Err(DiskError::Missing));
+        assert_eq!(
+            bench.call(DiskOp::Sync { file: FileName::Snapshot(1) }),
+            Err(DiskError::Missing)
+        );
         assert_eq!(bench.call(DiskOp::Remove { file: FileName::Snapshot(1) }), Ok(DiskDone::Done));
         assert!(bench.call(create()).is_err(), "it is there");
     }

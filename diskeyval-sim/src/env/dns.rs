@@ -1,4 +1,5 @@
-//! The name by which replicas find each other. It has a record for each replica, and may be stale, partial or wrong.
+//! The name by which replicas find each other. It has a record for each replica, and may be stale,
+//! partial or wrong.
 
 use core::time::Duration;
 
@@ -107,7 +108,8 @@ impl Dns {
         }
         let (lag, sees) = (self.lag_at(now, asker), self.records[asker].sees.as_ref());
         let is_shown = |(at, record): &(usize, &Record)| {
-            let exists = now >= record.created_at + lag && record.deleted_at.is_none_or(|at| now < at + lag);
+            let exists =
+                now >= record.created_at + lag && record.deleted_at.is_none_or(|at| now < at + lag);
             let is_ours = record.environment == self.records[asker].environment || record.is_shared;
             exists
                 && is_ours
@@ -121,7 +123,12 @@ impl Dns {
                     Listing::Failing | Listing::Balanced => false,
                 }
         };
-        self.records.iter().enumerate().filter(is_shown).map(|(_, record)| record.host.as_str()).collect()
+        self.records
+            .iter()
+            .enumerate()
+            .filter(is_shown)
+            .map(|(_, record)| record.host.as_str())
+            .collect()
     }
 }
 

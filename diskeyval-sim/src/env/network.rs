@@ -1,7 +1,7 @@
 //! The network: connections, and the bytes in transit.
 //!
-//! A connection never reorders bytes, like TCP. What is split, delayed or stalled arrives in order, or is
-//! lost with the connection. Reordering comes only from parallel or successive connections.
+//! A connection never reorders bytes, like TCP. What is split, delayed or stalled arrives in order,
+//! or is lost with the connection. Reordering comes only from parallel or successive connections.
 //!
 //! Each call leaves [`Event`]s, which the caller takes with [`Network::next_event`].
 
@@ -55,7 +55,8 @@ impl End {
     }
 }
 
-/// The number and the kind of a message. The network returns them when the last byte of the message arrives, or is lost.
+/// The number and the kind of a message. The network returns them when the last byte of the message
+/// arrives, or is lost.
 pub(crate) type Mark = (u64, usize);
 
 /// What the network has to do at a later time.
@@ -79,7 +80,8 @@ pub(crate) enum Event {
         bytes: Bytes,
         marks: Vec<Mark>,
     },
-    /// Bytes have left their sender. If they fitted into the buffer at once, the sender was not waiting for that.
+    /// Bytes have left their sender. If they fitted into the buffer at once, the sender was not
+    /// waiting for that.
     Drained {
         party: Party,
         end: End,
@@ -125,7 +127,8 @@ pub(crate) struct Uplink {
     pub(crate) queue: u32,
 }
 
-/// The network. Each end of a connection has a `T` for the caller: a decoder of what that end sends, for example.
+/// The network. Each end of a connection has a `T` for the caller: a decoder of what that end
+/// sends, for example.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Network<T> {
     links: Links,
@@ -196,7 +199,12 @@ impl<T: Default> Network<T> {
     // Connections.
 
     /// Returns how long a dial between two nodes takes; `None` if it gets no answer.
-    pub(crate) fn round_trip(&self, from: usize, to: usize, noise: &mut Choices<'_>) -> Option<Duration> {
+    pub(crate) fn round_trip(
+        &self,
+        from: usize,
+        to: usize,
+        noise: &mut Choices<'_>,
+    ) -> Option<Duration> {
         let there = noise.span(self.links.delay) + self.routes.slower(from, to);
         let back = noise.span(self.links.delay) + self.routes.slower(to, from);
         self.are_connected(from, to).then_some(there + back)
@@ -207,7 +215,8 @@ impl<T: Default> Network<T> {
         !self.routes.is_blocked(one, other) && !self.routes.is_blocked(other, one)
     }
 
-    /// Returns `true` if a fault or a distance has slowed the link between two nodes, in either direction.
+    /// Returns `true` if a fault or a distance has slowed the link between two nodes, in either
+    /// direction.
     pub(crate) fn is_slowed(&self, one: usize, other: usize) -> bool {
         !self.routes.slower(one, other).is_zero() || !self.routes.slower(other, one).is_zero()
     }
@@ -249,7 +258,8 @@ impl<T: Default> Network<T> {
 
     /// Returns the endpoints that have lost a connection which the other side still has open.
     pub(crate) fn half_closed(&self) -> impl Iterator<Item = Party> {
-        let conns = self.conns.iter().flatten().filter(|conn| conn.sides[0].open != conn.sides[1].open);
+        let conns =
+            self.conns.iter().flatten().filter(|conn| conn.sides[0].open != conn.sides[1].open);
         conns.map(|conn| conn.sides[usize::from(conn.sides[0].open)].party)
     }
 
@@ -293,24 +303,30 @@ impl<T: Default> Network<T> {
             self.events.push_back(Event::Torn);
             self.put(end, now + takes, rest.split_to(at), Vec::new());
         }
-        let takes = noise.span(self.links.delay) + slower + self.transmit(end, rate, now, rest.len());
+        let takes =
+            noise.span(self.links.delay) + slower + self.transmit(end, rate, now, rest.len());
         self.put(end, now + takes, rest, marks);
         self.give_credit(end, length);
     }
 
     /// Returns how long each other open connection of a node that has bytes to send needs for them.
     fn backlogs_beside(&self, node: usize, end: End, now: Time) -> impl Iterator<Item = Duration> {
-        let sides =
-            self.open[node].iter().filter(move |conn| **conn != end.conn).flat_map(|conn| &self.conns[*conn]);
-        let own = sides.flat_map(|conn| &conn.sides).filter(move |side| side.party == Party::Node(node));
+        let sides = self.open[node]
+            .iter()
+            .filter(move |conn| **conn != end.conn)
+            .flat_map(|conn| &self.conns[*conn]);
+        let own =
+            sides.flat_map(|conn| &conn.sides).filter(move |side| side.party == Party::Node(node));
         own.filter(move |side| side.pipe.busy > now)
             .map(move |side| Duration::from_nanos(side.pipe.busy.0 - now.0))
     }
 
-    /// Queues bytes, and returns how long it takes until the last has left. Each connection has its own queue, so the bytes of a closed
-    /// one hold up no other.
+    /// Queues bytes, and returns how long it takes until the last has left. Each connection has its
+    /// own queue, so the bytes of a closed one hold up no other.
     fn transmit(&mut self, end: End, rate: Option<u32>, now: Time, bytes: usize) -> Duration {
-        let (Some(this), Some(rate)) = (&mut self.conns[end.conn], rate) else { return Duration::ZERO };
+        let (Some(this), Some(rate)) = (&mut self.conns[end.conn], rate) else {
+            return Duration::ZERO;
+        };
         let busy = &mut this.sides[end.side].pipe.busy;
         *busy = now.max(*busy) + Duration::from_secs(bytes as u64) / rate;
         busy.since(now)
@@ -329,7 +345,8 @@ impl<T: Default> Network<T> {
         self.events.push_back(Event::Later(at, Due::Arrive(end)));
     }
 
-    /// Reports as drained what fits into the buffer of the connection. The rest follows when it arrives.
+    /// Reports as drained what fits into the buffer of the connection. The rest follows when it
+    /// arrives.
     fn give_credit(&mut self, end: End, bytes: usize) {
         let Some(this) = &mut self.conns[end.conn] else { return };
         let side = &mut this.sides[end.side];
@@ -346,7 +363,8 @@ impl<T: Default> Network<T> {
         let sides = &self.conns[end.conn].as_ref()?.sides;
         let (sender, receiver) = (&sides[end.side], &sides[1 - end.side]);
         sender.pipe.pieces.front().filter(|piece| piece.at <= at && receiver.open)?;
-        (!is_blocked(&self.routes, sender.party, receiver.party)).then_some((sender.party, receiver.party))
+        (!is_blocked(&self.routes, sender.party, receiver.party))
+            .then_some((sender.party, receiver.party))
     }
 
     /// Delivers the pieces that an end has sent.
@@ -360,7 +378,9 @@ impl<T: Default> Network<T> {
                 pipe.stalled = true;
                 return;
             }
-            let Some(Piece { bytes, marks, .. }) = pipe.pieces.pop_front_if(|piece| piece.at <= now) else {
+            let Some(Piece { bytes, marks, .. }) =
+                pipe.pieces.pop_front_if(|piece| piece.at <= now)
+            else {
                 break;
             };
             pipe.bytes -= bytes.len();
@@ -372,10 +392,21 @@ impl<T: Default> Network<T> {
             };
             pipe.owed -= owed;
             if owed > 0 {
-                self.events.push_back(Event::Drained { party: from, end, bytes: owed, at_once: false });
+                self.events.push_back(Event::Drained {
+                    party: from,
+                    end,
+                    bytes: owed,
+                    at_once: false,
+                });
             }
             match open {
-                true => self.events.push_back(Event::Received { from, to, end: end.other(), bytes, marks }),
+                true => self.events.push_back(Event::Received {
+                    from,
+                    to,
+                    end: end.other(),
+                    bytes,
+                    marks,
+                }),
                 false => self.lose(marks),
             }
         }
@@ -390,7 +421,8 @@ impl<T: Default> Network<T> {
 
     // Disconnects.
 
-    /// Closes an end gracefully: what it has sent still arrives, and then the other end is notified.
+    /// Closes an end gracefully: what it has sent still arrives, and then the other end is
+    /// notified.
     pub(crate) fn close(&mut self, now: Time, end: End) {
         let Some(this) = &mut self.conns[end.conn] else { return };
         let side = &mut this.sides[end.side];
@@ -423,7 +455,8 @@ impl<T: Default> Network<T> {
 
     /// Notifies an end that still has the connection open that it broke.
     fn notify_broken(&mut self, end: End) {
-        let Some(this) = self.conns[end.conn].as_mut().filter(|conn| conn.sides[end.side].open) else {
+        let Some(this) = self.conns[end.conn].as_mut().filter(|conn| conn.sides[end.side].open)
+        else {
             return;
         };
         this.sides[end.side].open = false;
@@ -455,7 +488,8 @@ impl<T: Default> Network<T> {
         }
     }
 
-    /// Drops all connections of an endpoint that went down. What it has sent still arrives, unless its machine went `silent`.
+    /// Drops all connections of an endpoint that went down. What it has sent still arrives, unless
+    /// its machine went `silent`.
     pub(crate) fn drop_all(&mut self, now: Time, party: Party, silent: bool) {
         let conns = match party {
             Party::Node(node) => core::mem::take(&mut self.open[node]),
@@ -489,7 +523,8 @@ impl<T: Default> Network<T> {
         self.routes.pairs(|from, to| self.routes.is_blocked(from, to))
     }
 
-    /// Holds back all bytes in these directions. Each call needs its own [`unblock`](Network::unblock).
+    /// Holds back all bytes in these directions. Each call needs its own
+    /// [`unblock`](Network::unblock).
     pub(crate) fn block(&mut self, pairs: &[(usize, usize)]) {
         for (from, to) in pairs.iter().copied() {
             if self.routes.block(from, to) {
@@ -506,7 +541,8 @@ impl<T: Default> Network<T> {
         }
     }
 
-    /// Blocks all directions from and to a node, also those of nodes that are added before its [`rejoin`](Network::rejoin).
+    /// Blocks all directions from and to a node, also those of nodes that are added before its
+    /// [`rejoin`](Network::rejoin).
     pub(crate) fn isolate(&mut self, node: usize) {
         let pairs = self.routes.count_isolation(node, 1);
         self.block(&pairs);
@@ -544,7 +580,8 @@ impl<T: Default> Network<T> {
         }
         let next = Time(now.0 + 1);
         for (conn, this) in self.conns.iter_mut().enumerate() {
-            let Some(this) = this.as_mut().filter(|conn| conn.has_end_at(|party| party == Party::Node(node)))
+            let Some(this) =
+                this.as_mut().filter(|conn| conn.has_end_at(|party| party == Party::Node(node)))
             else {
                 continue;
             };

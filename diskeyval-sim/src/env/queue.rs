@@ -47,7 +47,8 @@ impl<E> Queue<E> {
     }
 }
 
-/// Queues with the same events in the same order have the same hash, whatever they have held before.
+/// Queues with the same events in the same order have the same hash, whatever they have held
+/// before.
 impl<E: Hash> Hash for Queue<E> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         let mut entries: Vec<&Entry<E>> = self.entries.iter().collect();

@@ -1,5 +1,6 @@
-//! Rules about how processes behave, which need more than the [`Checker`](crate::observe::Checker) trait shows: their dials,
-//! timers and connections, and which program they run. Every run has them.
+//! Rules about how processes behave, which need more than the [`Checker`](crate::observe::Checker)
+//! trait shows: their dials, timers and connections, and which program they run. Every run has
+//! them.
 
 mod calls;
 mod calm;
@@ -58,7 +59,8 @@ pub(crate) struct Conduct {
 }
 
 impl Conduct {
-    /// A node that is asked to stop may take `handover` to find a successor first. That is zero without discovery.
+    /// A node that is asked to stop may take `handover` to find a successor first. That is zero
+    /// without discovery.
     pub(crate) fn new(election_timeout: Duration, handover: Duration) -> Conduct {
         Conduct {
             calm: Calm::new(election_timeout),
@@ -108,7 +110,8 @@ impl Conduct {
     ) -> Checked {
         self.calm.turn(turn, members);
         self.pressure.turn(turn);
-        let leads = self.leaders.turn(turn, names, members, self.calm.is_calm(turn.node, turn.clock));
+        let leads =
+            self.leaders.turn(turn, names, members, self.calm.is_calm(turn.node, turn.clock));
         leads.and(self.upgrades.turn(turn, has_led, names))
     }
 }

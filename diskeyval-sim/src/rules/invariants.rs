@@ -1,8 +1,9 @@
 //! Checks what must never happen, after every step and from outside the nodes.
 //!
-//! [`Invariants`] combines the checkers. `facts.rs` has a reference model of the whole cluster: Raft,
-//! expressed as sets of facts. `store.rs` has the state that a log of committed entries produces,
-//! `clients.rs` the answers that clients may get, and `limits.rs` how much a node may hold.
+//! [`Invariants`] combines the checkers. `facts.rs` has a reference model of the whole cluster:
+//! Raft, expressed as sets of facts. `store.rs` has the state that a log of committed entries
+//! produces, `clients.rs` the answers that clients may get, and `limits.rs` how much a node may
+//! hold.
 
 mod clients;
 mod clusters;
@@ -23,7 +24,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, RaftRole, Read, Request, Ticket, Versioned,
+    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, RaftRole, Read, Request, Ticket,
+    Versioned,
 };
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::Claim;
@@ -42,50 +44,66 @@ use limits::Caps;
 use memory::Memory;
 use promises::Promises;
 
-/// Every rule, with its description. Rules that only the schedule of a run can check (how soon a leader is
-/// elected, for example) are not here.
+/// Every rule, with its description. Rules that only the schedule of a run can check (how soon a
+/// leader is elected, for example) are not here.
 pub const RULES: &[(&str, &str)] = &[
     (
         "S1",
-        "a term has one leader, elected by durable votes of a majority of its configuration, and no learner starts an election",
+        "a term has one leader, elected by durable votes of a majority of its configuration, and \
+         no learner starts an election",
     ),
     ("S2", "an incarnation votes once in a term, also across restarts, and grants only that vote"),
     (
         "S3",
-        "term, commit index and applied index never decrease, and a restart finds the last durable term and vote",
+        "term, commit index and applied index never decrease, and a restart finds the last \
+         durable term and vote",
     ),
-    ("S4", "nothing is promised before it is durable, and everything in memory is on its way to the disk"),
+    (
+        "S4",
+        "nothing is promised before it is durable, and everything in memory is on its way to the \
+         disk",
+    ),
     ("S5", "entries with the same term and index are equal, and so is everything before them"),
     (
         "S6",
-        "a leader only appends, a follower accepts only what was proposed, and only a conflict truncates a log",
+        "a leader only appends, a follower accepts only what was proposed, and only a conflict \
+         truncates a log",
     ),
     (
         "S7",
-        "an entry is first committed by its leader, or by a follower that the leader has vouched to, and then everywhere and forever",
+        "an entry is first committed by its leader, or by a follower that the leader has vouched \
+         to, and then everywhere and forever",
     ),
     ("S8", "a new leader has everything that was committed in earlier terms"),
     (
         "S9",
-        "a node is the first to commit only by an entry of its own term that is durable on a majority of the members",
+        "a node is the first to commit only by an entry of its own term that is durable on a \
+         majority of the members",
     ),
     ("S10", "followers report their logs correctly, and the match indexes of leaders are correct"),
     ("S11", "equal logs lead to equal states"),
     (
         "S12",
-        "there is one cluster; members change one step at a time, after a commit of the leader's own term",
+        "there is one cluster; members change one step at a time, after a commit of the leader's \
+         own term",
     ),
     ("S13", "applied, committed and last index are in this order"),
-    ("S15", "a restart finds everything durable, possibly with a prefix of pending writes, and nothing else"),
+    (
+        "S15",
+        "a restart finds everything durable, possibly with a prefix of pending writes, and \
+         nothing else",
+    ),
     (
         "S16",
-        "a node that has confirmed a round of a leader votes for no other node as long as the round justifies a lease",
+        "a node that has confirmed a round of a leader votes for no other node as long as the \
+         round justifies a lease",
     ),
     ("D1", "a disk that works correctly is not reported as failed or damaged"),
     ("D2", "a node with a damaged disk reports that, or still has everything that it promised"),
     (
         "D3",
-        "a damaged member resets only with permission of a leader, while a majority of the members without it has everything that is committed",
+        "a damaged member resets only with permission of a leader, while a majority of the \
+         members without it has everything that is committed",
     ),
     ("E1", "reads and writes are linearizable, with the log as the order"),
     ("E2", "a write takes effect at most once"),
@@ -96,31 +114,40 @@ pub const RULES: &[(&str, &str)] = &[
     ("E7", "a node answers from its own state, which never returns to an older one"),
     (
         "E8",
-        "a linearizable read reflects everything that was committed at its call, and a write is ordered after that",
+        "a linearizable read reflects everything that was committed at its call, and a write is \
+         ordered after that",
     ),
     ("E9", "a write with an unknown outcome is settled by the next write of its node or client"),
     (
         "E10",
-        "a transaction has seen the state just before its commit or, without changes, one state during its call",
+        "a transaction has seen the state just before its commit or, without changes, one state \
+         during its call",
     ),
     (
         "C1",
-        "a write of a client takes effect at most once, whatever nodes it was sent to, and never if it was refused",
+        "a write of a client takes effect at most once, whatever nodes it was sent to, and never \
+         if it was refused",
     ),
     ("C2", "what a client reads never goes back"),
     ("C4", "a client gives up its session only if the cluster has ended it"),
     ("C5", "the pages of a scan are parts of one state, without a gap"),
     (
         "T1",
-        "a key never expires before its time by the fastest clock, and no node believes in a lease that has ended",
+        "a key never expires before its time by the fastest clock, and no node believes in a \
+         lease that has ended",
     ),
     ("T2", "while there is a leader, a key is gone soon after its time"),
     ("T3", "the time in the state never goes back, and an outage hardly advances it"),
     ("V2", "every request gets one answer, and no read waits for an entry that the leader lacks"),
-    ("W1", "a watch returns every update of its keys after its position, once and in order, or one gap"),
+    (
+        "W1",
+        "a watch returns every update of its keys after its position, once and in order, or one \
+         gap",
+    ),
     (
         "W2",
-        "a waiting watch returns a gap only if the state of its node was replaced, or more happened in one turn than the history holds",
+        "a waiting watch returns a gap only if the state of its node was replaced, or more \
+         happened in one turn than the history holds",
     ),
     ("W3", "a watch of a client ends only with its program"),
     ("V7", "a node holds no more than its limits allow"),
@@ -128,7 +155,8 @@ pub const RULES: &[(&str, &str)] = &[
     ("M2", "the state stays within the quota, and nodes count its bytes correctly"),
     (
         "V11",
-        "a leader tells its followers within a millisecond what is committed, and holds no entry for more than two",
+        "a leader tells its followers within a millisecond what is committed, and holds no entry \
+         for more than two",
     ),
 ];
 
@@ -162,8 +190,9 @@ struct Disk {
 }
 
 impl Invariants {
-    /// Creates checkers for nodes with these names, in the order of their numbers. The first `founders` are
-    /// the initial members. With discovery, there are none of either: nodes are [added](Checker::added).
+    /// Creates checkers for nodes with these names, in the order of their numbers. The first
+    /// `founders` are the initial members. With discovery, there are none of either: nodes are
+    /// [added](Checker::added).
     pub fn new(names: &[NodeId], founders: usize, limits: Limits) -> Invariants {
         Invariants {
             clusters: Clusters::new(names, founders),
@@ -179,8 +208,8 @@ impl Invariants {
         }
     }
 
-    /// Also checks leases: a leader may rely on a confirmed round for this long, and clock rates are even
-    /// enough.
+    /// Also checks leases: a leader may rely on a confirmed round for this long, and clock rates
+    /// are even enough.
     #[must_use]
     pub fn with_leases(mut self, lease: Duration) -> Invariants {
         self.promises = Some(Promises::new(self.disks.len(), lease));
@@ -240,7 +269,8 @@ impl Invariants {
                 let next = turn.records.get(place + 1);
                 let number = first + place as u64;
                 facts.recorded(turn.node, number, record, next, findings);
-                // In memory mode this is durable at once: a single node votes and leads in one turn.
+                // In memory mode this is durable at once: a single node votes and leads in one
+                // turn.
                 if number <= turn.engine.journal_durable() {
                     facts.stored(turn.node, number, findings);
                 }
@@ -308,11 +338,14 @@ impl Invariants {
         }
     }
 
-    /// Checks a node that has not opened yet. It has no state, and may only tell others that it is not ready.
-    /// A damaged node may also introduce itself, and ask a member whether it has a place.
+    /// Checks a node that has not opened yet. It has no state, and may only tell others that it is
+    /// not ready. A damaged node may also introduce itself, and ask a member whether it has a
+    /// place.
     fn check_opening(&mut self, turn: &Turn<'_>) {
         let Invariants { clusters, findings, .. } = self;
-        if turn.words.iter().any(|(_, word)| word.kind() == "client") || self.disks[turn.node].has_asked {
+        if turn.words.iter().any(|(_, word)| word.kind() == "client")
+            || self.disks[turn.node].has_asked
+        {
             self.disks[turn.node].has_asked = self.disks[turn.node].told;
             if clusters.of(turn.node).facts.has_no_place(turn.node) {
                 clusters.may_reset(turn.node);
@@ -327,10 +360,14 @@ impl Invariants {
         };
         if let Some((to, word)) = turn.words.iter().find(|(_, word)| !may_be_said(word.kind())) {
             let node = name(turn.node);
-            findings.broken("S4", || format!("{node} is not open yet, but sends {}: {word}", name(*to)));
+            findings.broken("S4", || {
+                format!("{node} is not open yet, but sends {}: {word}", name(*to))
+            });
         }
         if !turn.records.is_empty() {
-            findings.broken("S4", || format!("{} is not open yet, but writes records", name(turn.node)));
+            findings.broken("S4", || {
+                format!("{} is not open yet, but writes records", name(turn.node))
+            });
         }
         for (ticket, answer) in turn.answers {
             clients.answered(turn.node, *ticket, answer, &mut facts.comparisons, findings);
@@ -367,12 +404,13 @@ impl Invariants {
         clients.reported(turn.node, is_member, turn.events, &mut facts.comparisons, findings);
     }
 
-    /// Checks that a node halts only if its disk has failed or was damaged. Simulated memory never is.
+    /// Checks that a node halts only if its disk has failed or was damaged. Simulated memory never
+    /// is.
     fn check_fault(&mut self, node: usize, fault: &Fault) {
         let Disk { failed, full, damaged, .. } = self.disks[node];
         let rule = match fault {
-            // A new node does not start without space for its first files. Later, a full disk is no reason to
-            // halt.
+            // A new node does not start without space for its first files. Later, a full disk is no
+            // reason to halt.
             Fault::Storage(diskeyval_core::StorageFault::Failed { .. })
                 if full && !self.clusters.of(node).facts.is_up(node) =>
             {
@@ -503,7 +541,13 @@ impl Checker for Invariants {
         self.findings.take()
     }
 
-    fn asked(&mut self, _: Time, node: usize, ticket: Ticket, request: &Request) -> Result<(), Violation> {
+    fn asked(
+        &mut self,
+        _: Time,
+        node: usize,
+        ticket: Ticket,
+        request: &Request,
+    ) -> Result<(), Violation> {
         if matches!(request, Request::Recover) {
             self.clusters.tell(node);
         }
@@ -528,7 +572,13 @@ impl Checker for Invariants {
         read: Read,
         found: Option<&Versioned>,
     ) -> Result<(), Violation> {
-        self.clusters.of(node).clients.read_between_turns(node, key, read, found, &mut self.findings);
+        self.clusters.of(node).clients.read_between_turns(
+            node,
+            key,
+            read,
+            found,
+            &mut self.findings,
+        );
         self.findings.take()
     }
 
@@ -565,13 +615,17 @@ impl Checker for Invariants {
 
     fn client_turn(&mut self, turn: &ClientTurn<'_>) -> Result<(), Violation> {
         let Invariants { clusters, findings, expiry, .. } = self;
-        let is_elsewhere = turn.connected.is_some_and(|node| clusters.serves(node, turn.client, findings));
+        let is_elsewhere =
+            turn.connected.is_some_and(|node| clusters.serves(node, turn.client, findings));
         let Cluster { clients, .. } = clusters.of_client(turn.client);
         if let Some(session) = turn.lost_session.filter(|_| !is_elsewhere)
             && clients.store.has_lease(session)
         {
             findings.broken("C4", || {
-                format!("c{} gives up its session {session}, which the cluster still has", turn.client)
+                format!(
+                    "c{} gives up its session {session}, which the cluster still has",
+                    turn.client
+                )
             });
         }
         if let Some(expiry) = expiry {
@@ -611,7 +665,8 @@ impl Checker for Invariants {
                 if applied.0 < committed {
                     findings.broken("E4", || {
                         format!(
-                            "{} has applied only up to {applied} at the end, but {committed} is committed",
+                            "{} has applied only up to {applied} at the end, but {committed} is \
+                             committed",
                             name(*node)
                         )
                     });

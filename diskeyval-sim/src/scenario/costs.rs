@@ -1,7 +1,8 @@
 //! The table of costs: what callers meet during one ordinary event.
 //!
-//! The rules have bounds, so the store can get much worse below them unseen. This table is checked in, and shows such a change. Each
-//! row is a schedule, which the programs of `workload/callers.rs` live through.
+//! The rules have bounds, so the store can get much worse below them unseen. This table is checked
+//! in, and shows such a change. Each row is a schedule, which the programs of `workload/callers.rs`
+//! live through.
 
 use core::fmt::{self, Write};
 use core::ops::Range;
@@ -31,15 +32,16 @@ const EVENTS: [(&str, &str); 10] = [
     ("hanging disk", "at 30s stalled-disk NODE n1 group 0 for 15s strength 0"),
     (
         "hanging disk, 8 MB written",
-        "at 30s stalled-disk NODE n1 group 0 for 15s strength 0\n\
-         at 32s load leader for 2500ms rate 100 size 32000 keys 1048576",
+        "at 30s stalled-disk NODE n1 group 0 for 15s strength 0\nat 32s load leader for 2500ms \
+         rate 100 size 32000 keys 1048576",
     ),
-    // A node has two segments of 16 MiB in advance, and takes writes until half of the second is used.
+    // A node has two segments of 16 MiB in advance, and takes writes until half of the second is
+    // used.
     (
         "full disk",
-        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\n\
-         at 30s full-disk NODE n1 group 0 for 19s strength 0\n\
-         at 30s load leader for 4200ms rate 100 size 32000 keys 1048576",
+        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE n1 \
+         group 0 for 19s strength 0\nat 30s load leader for 4200ms rate 100 size 32000 keys \
+         1048576",
     ),
     ("cut", "at 30s isolate NODE n1 group 0 for 15s strength 0"),
     ("cut, cannot send", "at 30s mute NODE n1 group 0 for 15s strength 0"),
@@ -47,11 +49,12 @@ const EVENTS: [(&str, &str); 10] = [
 ];
 
 /// The lines by which the leader alone has a working disk.
-const BOTH_DISKS_HANG: &str = "at 20s transfer n2 n1 group 0 for 1s strength 1\n\
-    at 30s stalled-disk n2 n1 group 0 for 15s strength 0\n\
-    at 30s stalled-disk n3 n1 group 0 for 15s strength 0";
+const BOTH_DISKS_HANG: &str = "at 20s transfer n2 n1 group 0 for 1s strength 1\nat 30s \
+                               stalled-disk n2 n1 group 0 for 15s strength 0\nat 30s stalled-disk \
+                               n3 n1 group 0 for 15s strength 0";
 
-/// After these events, the program at the node does not run. What its last call has met depends on chance.
+/// After these events, the program at the node does not run. What its last call has met depends on
+/// chance.
 const STOP_THE_PROGRAM: [&str; 4] = ["crash", "orderly stop", "pause of 3 s", "rolling restart"];
 
 /// One event in one cluster.
@@ -88,11 +91,13 @@ pub fn rows() -> Vec<Row> {
     rows
 }
 
-/// Returns the lines by which one node is down for 20 s, while 3 MB are written at the next one. The others have forgotten its address by then.
+/// Returns the lines by which one node is down for 20 s, while 3 MB are written at the next one.
+/// The others have forgotten its address by then.
 fn restart_under_load(nth: u64, nodes: u64) -> String {
     let (at, node, next) = (30 + 24 * nth, nth + 1, (nth + 1) % nodes + 1);
     format!(
-        "at {at}s restart n{node} for 20s\nat {}s load n{next} for 1s rate 100 size 30000 keys 1048576",
+        "at {at}s restart n{node} for 20s\nat {}s load n{next} for 1s rate 100 size 30000 keys \
+         1048576",
         at + 17
     )
 }
@@ -100,9 +105,11 @@ fn restart_under_load(nth: u64, nodes: u64) -> String {
 impl Row {
     /// Returns the schedule of a seed.
     pub fn plan(&self, seed: u64) -> Plan {
-        // The remainders of the noise by 3, 5 and 7 select variants of the nodes. These select the usual ones.
+        // The remainders of the noise by 3, 5 and 7 select variants of the nodes. These select the
+        // usual ones.
         let noise = seed % (1 << 48) * 105 + 3;
-        Plan::parse(&format!("diskeyval schedule 1\nnoise {noise}\n{}", self.lines)).expect("a schedule")
+        Plan::parse(&format!("diskeyval schedule 1\nnoise {noise}\n{}", self.lines))
+            .expect("a schedule")
     }
 
     /// Returns the worst costs of all seeds, or the first violation of a rule.
@@ -134,8 +141,8 @@ impl fmt::Display for Row {
 pub fn table(rows: &[Row], seeds: Range<u64>) -> Result<String, String> {
     let mut text = String::new();
     for rows in rows.chunk_by(|one, next| one.cluster == next.cluster) {
-        let columns =
-            "At | Program at that node | Other programs | Remote clients | Lost locks | Gaps | Snapshots";
+        let columns = "At | Program at that node | Other programs | Remote clients | Lost locks | \
+                       Gaps | Snapshots";
         let _ = writeln!(text, "| {} | {columns} |\n|{}", rows[0].cluster, "---|".repeat(8));
         for row in rows {
             let Costs { calls, lost_locks, has_gap, has_snapshot } = row.measure(seeds.clone())?;
@@ -144,9 +151,11 @@ pub fn table(rows: &[Row], seeds: Range<u64>) -> Result<String, String> {
                 hit = "–".into();
             }
             let holders = ["that node", "other nodes", "clients"].into_iter().zip(lost_locks);
-            let lost: Vec<&str> = holders.filter(|(_, is_lost)| *is_lost).map(|(name, _)| name).collect();
+            let lost: Vec<&str> =
+                holders.filter(|(_, is_lost)| *is_lost).map(|(name, _)| name).collect();
             let [gaps, snapshots] = [has_gap, has_snapshot].map(|has| if has { "yes" } else { "" });
-            let cells = [row.event, row.node, &hit, &others, &clients, &lost.join(", "), gaps, snapshots];
+            let cells =
+                [row.event, row.node, &hit, &others, &clients, &lost.join(", "), gaps, snapshots];
             let _ = writeln!(text, "| {} |", cells.join(" | "));
         }
         text.push('\n');

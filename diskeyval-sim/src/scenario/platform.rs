@@ -1,9 +1,11 @@
-//! The platform of a run with discovery: it starts, stops and moves replicas, probes them, and expects that they mend their cluster.
+//! The platform of a run with discovery: it starts, stops and moves replicas, probes them, and
+//! expects that they mend their cluster.
 //!
-//! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit counts from the end of all faults.
+//! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit
+//! counts from the end of all faults.
 //!
-//! A scenario is code, and no list of times, because a platform reacts to readiness. The faults and requests
-//! around it still shrink.
+//! A scenario is code, and no list of times, because a platform reacts to readiness. The faults and
+//! requests around it still shrink.
 
 mod aftermath;
 mod clones;
@@ -38,7 +40,8 @@ use crate::trace::observe::{Time, Violation};
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
-/// How long the platform waits for the answer to a probe, and the time limit of a program's `wait_serving`.
+/// How long the platform waits for the answer to a probe, and the time limit of a program's
+/// `wait_serving`.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const SERVING_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -71,13 +74,19 @@ struct Platform<'p, 'w> {
 /// Runs the scenario of a plan to its end.
 pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Violation> {
     let mut choices = Choices::from_seed(!world.setting.noise);
-    let mut platform =
-        Platform { asks_program: choices.chance(1, 2), former_voters: 0, world, discovery, choices };
+    let mut platform = Platform {
+        asks_program: choices.chance(1, 2),
+        former_voters: 0,
+        world,
+        discovery,
+        choices,
+    };
     if platform.world.variants.is_disaster {
         platform.world.coverage.count("discovery: the plan is a disaster");
     }
-    // Most clusters survive their disaster, so few runs would try `recover`. The aftermath then takes the majority itself.
-    // Other scenarios may leave names by which new replicas do not find the old ones.
+    // Most clusters survive their disaster, so few runs would try `recover`. The aftermath then
+    // takes the majority itself. Other scenarios may leave names by which new replicas do not find
+    // the old ones.
     let variants = &platform.world.variants;
     let loses_majority =
         variants.is_disaster && discovery.scenario == Scenario::Events && !variants.is_of_user();
@@ -95,7 +104,12 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
 }
 
 fn members(status: &Status, is_wanted: impl Fn(MemberRole) -> bool) -> SmallSet<&NodeId> {
-    status.members.iter().filter(|member| is_wanted(member.part)).map(|member| &member.node_id).collect()
+    status
+        .members
+        .iter()
+        .filter(|member| is_wanted(member.part))
+        .map(|member| &member.node_id)
+        .collect()
 }
 
 /// Replicas.
@@ -128,7 +142,9 @@ impl Platform<'_, '_> {
     }
 
     fn set_listed(&mut self, replicas: &[usize], is_listed: bool) {
-        replicas.iter().for_each(|replica| self.world.fleet.dns.record(*replica).is_listed = is_listed);
+        replicas
+            .iter()
+            .for_each(|replica| self.world.fleet.dns.record(*replica).is_listed = is_listed);
     }
 
     /// Ends replicas at about the same time, and waits until their processes have exited.
@@ -144,17 +160,22 @@ impl Platform<'_, '_> {
     /// Waits until the processes of replicas that were asked to end have exited.
     fn await_exits(&mut self, replicas: &[usize]) -> Checked {
         let (began, limit) = (self.world.now, self.world.variants.grace().handover + SECOND);
-        // Beside a dead learner, a temporary voter waits until its deadline, and then for a handover.
+        // Beside a dead learner, a temporary voter waits until its deadline, and then for a
+        // handover.
         let is_settled = |platform: &mut Self| {
-            let may_go_on =
-                |replica: usize| platform.world.may_prolong_handover(platform.world.node_of(replica));
+            let may_go_on = |replica: usize| {
+                platform.world.may_prolong_handover(platform.world.node_of(replica))
+            };
             Ok(replicas.iter().all(|replica| {
-                platform.engine(*replica).is_none() || may_go_on(*replica) && platform.is_late(began, limit)
+                platform.engine(*replica).is_none()
+                    || may_go_on(*replica) && platform.is_late(began, limit)
             }))
         };
         self.wait(limit, MS * 10, "replicas end within their handover", is_settled)?;
         let deadline = self.world.variants.grace().deadline();
-        self.wait(deadline, MS * 10, "replicas end after their deadline", |it| Ok(it.have_exited(replicas)))
+        self.wait(deadline, MS * 10, "replicas end after their deadline", |it| {
+            Ok(it.have_exited(replicas))
+        })
     }
 
     fn have_exited(&self, replicas: &[usize]) -> bool {
@@ -178,9 +199,15 @@ impl Platform<'_, '_> {
     }
 
     fn leader(&self, environment: usize) -> Option<usize> {
-        let term =
-            |replica: usize| Some((self.engine(replica).filter(|it| it.is_leader())?.vitals().term, replica));
-        self.world.running(environment).into_iter().filter_map(term).max().map(|(_, replica)| replica)
+        let term = |replica: usize| {
+            Some((self.engine(replica).filter(|it| it.is_leader())?.vitals().term, replica))
+        };
+        self.world
+            .running(environment)
+            .into_iter()
+            .filter_map(term)
+            .max()
+            .map(|(_, replica)| replica)
     }
 
     fn status_of_leader(&self, environment: usize) -> Option<Status> {
@@ -191,12 +218,17 @@ impl Platform<'_, '_> {
     fn in_role(&self, role: MemberRole) -> Vec<usize> {
         let Some(status) = self.status_of_leader(0) else { return Vec::new() };
         let ids = members(&status, |part| part == role);
-        self.world.running(0).into_iter().filter(|replica| ids.contains(&self.id_of(*replica))).collect()
+        self.world
+            .running(0)
+            .into_iter()
+            .filter(|replica| ids.contains(&self.id_of(*replica)))
+            .collect()
     }
 
     /// Probes replicas, and returns how many are ready.
     fn count_ready(&mut self, replicas: &[usize]) -> Checked<usize> {
-        let nodes: Vec<usize> = replicas.iter().map(|replica| self.world.node_of(*replica)).collect();
+        let nodes: Vec<usize> =
+            replicas.iter().map(|replica| self.world.node_of(*replica)).collect();
         let asks_program = self.asks_program;
         let answers = self.world.probe(&nodes, PROBE_TIMEOUT, |node: Handle| async move {
             match asks_program {
@@ -281,7 +313,8 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// Waits until these replicas are ready. An answer that comes after the time limit does not count.
+    /// Waits until these replicas are ready. An answer that comes after the time limit does not
+    /// count.
     fn await_ready(&mut self, replicas: &[usize], limit: Duration, what: &str) -> Checked {
         let began = self.world.now;
         self.wait(limit, MS * 50, what, |platform| {
@@ -298,9 +331,11 @@ impl Platform<'_, '_> {
 
 /// Progress.
 impl Platform<'_, '_> {
-    /// Returns the members if they are the running replicas, as many as fit, and as many of them vote as can.
+    /// Returns the members if they are the running replicas, as many as fit, and as many of them
+    /// vote as can.
     fn mended_members(&self, environment: usize) -> Option<Vec<usize>> {
-        let (status, running) = (self.status_of_leader(environment)?, self.world.running(environment));
+        let (status, running) =
+            (self.status_of_leader(environment)?, self.world.running(environment));
         let all = members(&status, |part| part != MemberRole::Stranger);
         let inside: Vec<usize> =
             running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
@@ -314,9 +349,11 @@ impl Platform<'_, '_> {
         is_mended.then_some(inside)
     }
 
-    /// Waits until the cluster of an environment is bootstrapped and mended, and all replicas are ready.
+    /// Waits until the cluster of an environment is bootstrapped and mended, and all replicas are
+    /// ready.
     fn mend(&mut self, environment: usize) -> Checked {
-        let limit = self.discovery.patience() * 4 + self.world.fleet.dns.longest_lag() + SECOND * 15;
+        let limit =
+            self.discovery.patience() * 4 + self.world.fleet.dns.longest_lag() + SECOND * 15;
         self.wait(limit, SECOND / 4, "the members are the replicas that run", |platform| {
             let all = platform.world.running(environment);
             if platform.mended_members(environment).is_none() {
@@ -338,11 +375,17 @@ impl Platform<'_, '_> {
         }
         let describe = |node: usize| {
             let status = self.world.engine(node)?.status();
-            let members: Vec<String> =
-                status.members.iter().map(|one| format!("{} {:?}", one.node_id, one.part)).collect();
+            let members: Vec<String> = status
+                .members
+                .iter()
+                .map(|one| format!("{} {:?}", one.node_id, one.part))
+                .collect();
             let (role, standing, obstacles) =
                 (status.role, status.standing, status.discovery.map(|it| it.obstacles));
-            Some(format!("{}: {role:?}, {standing:?}, knows {members:?}, {obstacles:?}", name(node)))
+            Some(format!(
+                "{}: {role:?}, {standing:?}, knows {members:?}, {obstacles:?}",
+                name(node)
+            ))
         };
         let all: Vec<String> = self.world.places().into_iter().filter_map(describe).collect();
         Violation::new(
@@ -360,7 +403,9 @@ impl Platform<'_, '_> {
             self.run_for(SECOND / 10)?;
         }
         // Connections that have broken meanwhile take their time.
-        self.run_for(self.world.now.max(self.world.disturbed_until()).since(self.world.now) + SECOND * 5)?;
+        self.run_for(
+            self.world.now.max(self.world.disturbed_until()).since(self.world.now) + SECOND * 5,
+        )?;
         self.mend(0)?;
         if !self.world.variants.is_of_user() {
             self.stay_healthy()?;
@@ -375,7 +420,8 @@ impl Platform<'_, '_> {
         self.await_spread()?;
         let decided = self.world.fleet.decisions.len();
         self.wait(SECOND * 10, SECOND / 4, "`health` says that the cluster serves", |platform| {
-            let Some(leader) = platform.leader(0).map(|leader| platform.world.node_of(leader)) else {
+            let Some(leader) = platform.leader(0).map(|leader| platform.world.node_of(leader))
+            else {
                 return Ok(false);
             };
             let health = |node: Handle| async move { simulation::health(&node).await };
@@ -384,7 +430,11 @@ impl Platform<'_, '_> {
         })?;
         self.stay_idle(self.discovery.patience() + SECOND * 2)?;
         if let Some((_, what)) = self.world.fleet.decisions.get(decided) {
-            return Err(Violation::new("A4", format!("nothing has happened, and the leader {what}")).into());
+            return Err(Violation::new(
+                "A4",
+                format!("nothing has happened, and the leader {what}"),
+            )
+            .into());
         }
         self.mended_members(0).map(drop).ok_or_else(|| self.stuck("the cluster stays mended"))
     }

@@ -1,4 +1,5 @@
-//! Recordings of simulated nodes, as real nodes write them. They test the recorders, and what reads recordings.
+//! Recordings of simulated nodes, as real nodes write them. They test the recorders, and what reads
+//! recordings.
 
 use diskeyval_core::record::FlightRecording;
 
@@ -13,12 +14,13 @@ use crate::trace::recorders::Recorders;
 pub struct Recorded {
     /// Its flight recording. The run begins in 1970.
     pub flight: FlightRecording,
-    /// The file of its full recording. That of an exact plan cannot be replayed: its nodes draw no times.
+    /// The file of its full recording. That of an exact plan cannot be replayed: its nodes draw no
+    /// times.
     pub full: Vec<u8>,
 }
 
-/// Runs a plan, checks all rules, and records each process run. A recorded node takes some more turns, so the run is not that of
-/// [`run`](crate::run::run).
+/// Runs a plan, checks all rules, and records each process run. A recorded node takes some more
+/// turns, so the run is not that of [`run`](crate::run::run).
 pub fn record(plan: &Plan) -> (Ran, Vec<Recorded>) {
     let (mut recorders, mut invariants) = (Recorders::default(), invariants(plan));
     let mut watchers = Watchers::new(Vec::new(), None);

@@ -78,8 +78,8 @@ pub struct Wanted<'w> {
 /// The key that the run itself writes and reads in the end.
 const OWN_KEY: &str = "last";
 
-/// How long a dial or a dead connection of the fault phase may still delay a node: the time after which an
-/// engine closes a silent connection, and the longest pause before it dials again.
+/// How long a dial or a dead connection of the fault phase may still delay a node: the time after
+/// which an engine closes a silent connection, and the longest pause before it dials again.
 pub(super) const RECONNECT: Duration = Duration::from_secs(4);
 
 /// How long a bootstrap may take if some members are silent.
@@ -106,8 +106,8 @@ pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
     ran
 }
 
-/// Returns `true` if the reference models can follow a plan. A node that may lose what it has promised keeps none of their rules, and
-/// they do not know the keys of a backup.
+/// Returns `true` if the reference models can follow a plan. A node that may lose what it has
+/// promised keeps none of their rules, and they do not know the keys of a backup.
 pub(crate) fn has_models(plan: &Plan) -> bool {
     !plan.forgets() && Variants::of(plan).init() != Some(true)
 }
@@ -116,9 +116,11 @@ pub(crate) fn has_models(plan: &Plan) -> bool {
 pub(crate) fn invariants(plan: &Plan) -> Invariants {
     let (setting, variants) = (&plan.setting, Variants::of(plan));
     // Replicas are added during the run.
-    let (fixed, founders) = variants.discovery.map_or((setting.nodes, setting.founders()), |_| (0, 0));
+    let (fixed, founders) =
+        variants.discovery.map_or((setting.nodes, setting.founders()), |_| (0, 0));
     let names: Vec<NodeId> = (0..fixed).map(|node| node_id(setting.namesake(node))).collect();
-    let quotas: Option<Vec<usize>> = (0..setting.nodes).map(|node| variants.quota_of(node)).collect();
+    let quotas: Option<Vec<usize>> =
+        (0..setting.nodes).map(|node| variants.quota_of(node)).collect();
     let invariants = Invariants::new(&names, founders, limits_of(setting, &variants))
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
         .with_bounded_turns(variants.applies_later)
@@ -131,7 +133,8 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
     }
 }
 
-/// Runs a plan with the standard clients, or with the programs that it says, observed by `checkers`.
+/// Runs a plan with the standard clients, or with the programs that it says, observed by
+/// `checkers`.
 pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: Wanted<'w>) -> Ran {
     run_observed(plan, Watchers::new(checkers, wanted.notes), wanted.history)
 }
@@ -153,12 +156,12 @@ pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bo
     ran.history = clients.history.map(History::from_iter);
     if let (None, Some(history)) = (&ran.violation, &ran.history) {
         let report = diskeyval_checker::report::check(history);
-        let found = report
-            .violations()
-            .next()
-            .map(|found| format!("the history is not linearizable, or has another violation: {found}"));
+        let found = report.violations().next().map(|found| {
+            format!("the history is not linearizable, or has another violation: {found}")
+        });
         let undecided = report.undecided.first();
-        let undecided = undecided.map(|key| format!("the check of the history gave up on the key {key:?}"));
+        let undecided =
+            undecided.map(|key| format!("the check of the history gave up on the key {key:?}"));
         ran.violation = found.or(undecided).map(|what| Violation { rule: "E1", what });
     }
     ran
@@ -167,7 +170,8 @@ pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bo
 /// Runs a plan with a user's program on top of the store.
 pub(crate) fn run_program(plan: &Plan, program: &mut dyn Program, watchers: Watchers<'_>) -> Ran {
     let world: &mut World<'_> = &mut State::new(plan, (program, watchers));
-    let result = caught::catch(|| go(world)).unwrap_or_else(|what| Err(Violation { rule: "assert", what }));
+    let result =
+        caught::catch(|| go(world)).unwrap_or_else(|what| Err(Violation { rule: "assert", what }));
     if let Err(Violation { rule, what }) = &result {
         world.narrate_last_step();
         world.note(What::Violation { node: None, rule: (*rule).to_owned(), text: what.clone() });
@@ -258,7 +262,9 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         bounds.leader,
         "a node that forced a new cluster does not become its leader",
         |world| {
-            alone.iter().all(|node| world.vitals(*node).is_some_and(|vitals| vitals.role == RaftRole::Leader))
+            alone.iter().all(|node| {
+                world.vitals(*node).is_some_and(|vitals| vitals.role == RaftRole::Leader)
+            })
         },
     )?;
     go_on(world, &alone, &bounds)?;
@@ -312,7 +318,11 @@ fn await_answers(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Resu
 }
 
 /// Runs the steps under load that the settings ask for.
-fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+fn work_under_load(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     for setting in world.variants.extras.clone() {
         match setting {
             ExtraSetting::CatchUp { bytes, delay, rate, empty } => {
@@ -322,7 +332,9 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::MassExpiry { keys } => {
                 mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
             }
-            ExtraSetting::NarrowLinks { rate } => narrow_links::the_leader_stays(world, core, bounds, rate)?,
+            ExtraSetting::NarrowLinks { rate } => {
+                narrow_links::the_leader_stays(world, core, bounds, rate)?
+            }
             ExtraSetting::SmallChanges { writes } => {
                 small_changes::make_a_snapshot_due(world, core, bounds, writes)?
             }
@@ -338,7 +350,9 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::BadLinks { delay, rate, seconds } => {
                 sick_machines::all_links_are_bad(world, core, delay, rate, seconds)?
             }
-            ExtraSetting::BadRoute { delay } => sick_machines::one_route_is_bad(world, core, delay)?,
+            ExtraSetting::BadRoute { delay } => {
+                sick_machines::one_route_is_bad(world, core, delay)?
+            }
             ExtraSetting::SmallVolumes { keys, tenths } => {
                 small_volumes::writes_go_on(world, core, bounds, keys, tenths)?
             }
@@ -375,26 +389,32 @@ fn leader_and_spare_follower(world: &World<'_>, core: &[usize]) -> Option<(usize
     Some((leader, *follower))
 }
 
-/// Returns the members once there is no change in progress. All other nodes are up, too, and must not disturb
-/// them.
+/// Returns the members once there is no change in progress. All other nodes are up, too, and must
+/// not disturb them.
 fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Violation> {
-    let are_settled =
-        |world: &World<'_>| world.members_in_the_end().is_some_and(|members| settled(world, &members));
+    let are_settled = |world: &World<'_>| {
+        world.members_in_the_end().is_some_and(|members| settled(world, &members))
+    };
     let (within, otherwise) = (bounds.leader + bounds.members, "the membership changes do not end");
     must(world, "V1", within, otherwise, are_settled)?;
     if world.setting.reshape.is_some_and(|reshape| reshape.twin) {
-        // In any election, the second process with an id may take the seat of the first. So the members are known only after the
-        // election of the preferred leader. V12 checks that it comes.
+        // In any election, the second process with an id may take the seat of the first. So the
+        // members are known only after the election of the preferred leader. V12 checks that it
+        // comes.
         let has_preferred_leader = |world: &World<'_>| {
-            let is_preferred = |members: Vec<usize>| leaders::has_preferred_leader(world, &members).is_ok();
+            let is_preferred =
+                |members: Vec<usize>| leaders::has_preferred_leader(world, &members).is_ok();
             world.members_in_the_end().is_some_and(is_preferred)
         };
         world.run(world.now + bounds.election * 50, has_preferred_leader)?;
         must(world, "V1", within, otherwise, are_settled)?;
-        // A process whose seat was emptied for the other one takes itself for a member until it applies that entry. Then it halts.
-        let commit = world.leader().and_then(|(leader, _)| world.vitals(leader)).map(|vitals| vitals.commit);
+        // A process whose seat was emptied for the other one takes itself for a member until it
+        // applies that entry. Then it halts.
+        let commit =
+            world.leader().and_then(|(leader, _)| world.vitals(leader)).map(|vitals| vitals.commit);
         let know_their_seats = |world: &World<'_>| {
-            let has_applied = |node: &usize| world.vitals(*node).map(|vitals| vitals.applied) >= commit;
+            let has_applied =
+                |node: &usize| world.vitals(*node).map(|vitals| vitals.applied) >= commit;
             are_settled(world) && world.members_in_the_end().iter().flatten().all(has_applied)
         };
         must(world, "V1", within, otherwise, know_their_seats)?;
@@ -411,8 +431,8 @@ struct Bounds {
     founding: Duration,
     /// The time until all nodes follow a leader, and are admitted.
     leader: Duration,
-    /// The voters change in two steps, and a node that lost contact in the first may have to be left out
-    /// again.
+    /// The voters change in two steps, and a node that lost contact in the first may have to be
+    /// left out again.
     members: Duration,
     request: Duration,
     converged: Duration,
@@ -425,7 +445,8 @@ impl Bounds {
         let wait = longest_wait(setting.election_timeout, world.is_calm());
         let trip = (setting.delay.1 + setting.disk.1) * 2;
         let founding = if unfounded { FOUNDING } else { Duration::ZERO };
-        // A node outside the core may become leader just after one of its connections broke without notice.
+        // A node outside the core may become leader just after one of its connections broke without
+        // notice.
         let reconnect = if setting.rest == Rest::Flapping { RECONNECT } else { Duration::ZERO };
         Bounds {
             election,
@@ -456,9 +477,13 @@ fn must<'w>(
 
 /// Returns the violation of a time limit, with the state of all nodes.
 fn too_late(world: &World<'_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
-    let stands = world.places().into_iter().map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
+    let stands =
+        world.places().into_iter().map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
     let comes_to = explained(world);
-    Violation { rule, what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}") }
+    Violation {
+        rule,
+        what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}"),
+    }
 }
 
 /// Explains the statuses of all nodes that are up.
@@ -474,7 +499,10 @@ fn stand(world: &World<'_>, node: usize) -> String {
     let leader = engine.leader().map_or("nobody", |id| id.as_str());
     let seat = if engine.is_member() { "" } else { ", not admitted" };
     let (role, term, last, commit) = (vitals.role, vitals.term, vitals.last, vitals.commit);
-    format!("{} is {role} t{term}, follows {leader}, last {last}, commit {commit}{seat}", name(node))
+    format!(
+        "{} is {role} t{term}, follows {leader}, last {last}, commit {commit}{seat}",
+        name(node)
+    )
 }
 
 fn everybody(world: &World<'_>) -> Vec<usize> {
@@ -498,18 +526,21 @@ fn settled(world: &World<'_>, core: &[usize]) -> bool {
 }
 
 fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
-    let last = core.iter().filter_map(|node| world.vitals(*node)).map(|vitals| vitals.last.index).max();
+    let last =
+        core.iter().filter_map(|node| world.vitals(*node)).map(|vitals| vitals.last.index).max();
     let within = |world: &mut World<'_>| {
         must(world, "V3", bounds.converged, "the surviving majority does not converge", |world| {
             converged(world, core)
         })
     };
     let result = within(world);
-    let has_followed = |node: &usize| world.vitals(*node).is_some_and(|vitals| Some(vitals.applied) >= last);
+    let has_followed =
+        |node: &usize| world.vitals(*node).is_some_and(|vitals| Some(vitals.applied) >= last);
     if result.is_ok() || !core.iter().all(has_followed) {
         return result;
     }
-    // A lease that lives for less than a trip takes is renewed so often that a follower always lacks the last entry.
+    // A lease that lives for less than a trip takes is renewed so often that a follower always
+    // lacks the last entry.
     for node in world.places() {
         for handle in world.engine(node).map(Engine::leases).unwrap_or_default() {
             world.ask(node, Request::EndLease { handle }, bounds.request);
@@ -528,16 +559,19 @@ fn converged(world: &World<'_>, core: &[usize]) -> bool {
     first.is_some() && core.iter().all(|node| state(node) == first)
 }
 
-/// Checks that every node of the core accepts new writes, several at once, and reads the last one back.
+/// Checks that every node of the core accepts new writes, several at once, and reads the last one
+/// back.
 fn go_on(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     for node in core {
         let write = |nth: usize| {
-            let (key, value) = (OWN_KEY.into(), format!("{nth} last words to {}", name(*node)).into());
+            let (key, value) =
+                (OWN_KEY.into(), format!("{nth} last words to {}", name(*node)).into());
             Request::Write(Command::Set { key, value })
         };
         let read = Request::Get { key: OWN_KEY.into(), read: Read::Linearizable };
         let writes = [1, 2, 3].map(|nth| world.ask(*node, write(nth), bounds.request * 2));
-        let taken = |world: &World<'_>| writes.iter().all(|write| world.own_answer(*write).is_some());
+        let taken =
+            |world: &World<'_>| writes.iter().all(|write| world.own_answer(*write).is_some());
         let otherwise = format!("{} has not accepted new writes", name(*node));
         must(world, "V2", bounds.request, &otherwise, taken)?;
         let read = world.ask(*node, read, bounds.request * 2);
@@ -585,7 +619,8 @@ impl fmt::Display for Ran {
         let seconds = self.simulated.as_millis();
         write!(
             f,
-            "{}.{:03} simulated seconds, {} requests (at most {} in flight, {} ended as unknown), digest {:032x}",
+            "{}.{:03} simulated seconds, {} requests (at most {} in flight, {} ended as unknown), \
+             digest {:032x}",
             seconds / 1000,
             seconds % 1000,
             self.asked,

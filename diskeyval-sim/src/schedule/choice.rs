@@ -1,4 +1,5 @@
-//! The source of all random choices. The checker has it, since the demo of the command draws from it, too.
+//! The source of all random choices. The checker has it, since the demo of the command draws from
+//! it, too.
 
 pub use diskeyval_checker::choice::{Choices, for_all};
 

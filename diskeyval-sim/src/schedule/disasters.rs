@@ -1,4 +1,5 @@
-//! Which plans with discovery may lose the cluster (A6). That is decided before the run, by what the plan could do at worst:
+//! Which plans with discovery may lose the cluster (A6). That is decided before the run, by what
+//! the plan could do at worst:
 //!
 //! 1. No replica or directory stays.
 //! 2. The grace is too short for the copy and the faults.
@@ -14,7 +15,8 @@ use super::plan::extra::{ExtraSetting, Scenario};
 use super::pressure::Rush;
 use super::steps::{Action, Discovery, HANDOVER, Injection, Step, StepKind, VOTERS};
 
-/// A handover outlasts faults of this length. It has half of its time for one change, and links and leader have to return first.
+/// A handover outlasts faults of this length. It has half of its time for one change, and links and
+/// leader have to return first.
 const SHORT: Duration = Duration::from_secs(3);
 
 /// The time to find, admit and promote a successor.
@@ -39,26 +41,38 @@ impl Harm {
         for Step { at, what } in Step::all_of(plan) {
             let StepKind::Fault(Injection { action, lasting, .. }) = what else { continue };
             let (crashes, losses, lasting) = match action {
-                Action::Crash | Action::Vanish | Action::Stop | Action::Terminate | Action::Deploy => {
-                    (1, 0, lasting)
+                Action::Crash
+                | Action::Vanish
+                | Action::Stop
+                | Action::Terminate
+                | Action::Deploy => (1, 0, lasting),
+                Action::FailedSync | Action::FailedWrite | Action::FailedRead { .. } => {
+                    (1, 0, SHORT / 2)
                 }
-                Action::FailedSync | Action::FailedWrite | Action::FailedRead { .. } => (1, 0, SHORT / 2),
                 // Its group is a pattern, which also fits replicas that come later.
                 Action::PowerCut { later, .. } => (VOTERS, 0, lasting + later),
                 Action::Wipe | Action::Reschedule | Action::Damage { .. } | Action::PutBack => {
                     (0, 1, lasting)
                 }
                 Action::SwappedFile { .. } => (0, 2, lasting),
-                Action::ClockStep { millis } => (0, 0, Duration::from_millis(millis.unsigned_abs())),
+                Action::ClockStep { millis } => {
+                    (0, 0, Duration::from_millis(millis.unsigned_abs()))
+                }
                 // It lasts for longer than a lease, and may be a crash.
                 Action::Aimed(_) => (1, 0, HANDOVER),
                 Action::Rare(_) => continue,
                 _ => (0, 0, lasting),
             };
-            let span = harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(at)));
-            let has_stops =
-                harm.has_stops || matches!(action, Action::Stop | Action::Terminate | Action::Deploy);
-            harm = Harm { span, has_stops, crashes: harm.crashes + crashes, losses: harm.losses + losses };
+            let span =
+                harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(at)));
+            let has_stops = harm.has_stops
+                || matches!(action, Action::Stop | Action::Terminate | Action::Deploy);
+            harm = Harm {
+                span,
+                has_stops,
+                crashes: harm.crashes + crashes,
+                losses: harm.losses + losses,
+            };
         }
         harm
     }
@@ -68,12 +82,15 @@ impl Harm {
 pub(crate) fn is_disaster(plan: &Plan) -> bool {
     let Some(discovery) = Discovery::of(plan) else { return false };
     let harm = Harm::of(plan);
-    // Whether the platform ends replicas for good while the faults last, and how many voters it kills at a time.
+    // Whether the platform ends replicas for good while the faults last, and how many voters it
+    // kills at a time.
     let (ends, kills) = match discovery.scenario {
         Scenario::Events => {
             return are_disastrous(Events::of(&plan.setting, discovery), discovery.replicas, &harm);
         }
-        Scenario::Founding | Scenario::Init | Scenario::Partitions | Scenario::LostZones => (false, 1),
+        Scenario::Founding | Scenario::Init | Scenario::Partitions | Scenario::LostZones => {
+            (false, 1)
+        }
         // Replicas leave one by one, so there are two voters for a moment.
         Scenario::Scaling => (true, 1),
         Scenario::Eviction | Scenario::ScaleDown | Scenario::Mishaps => (true, 0),
@@ -87,8 +104,9 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
         _ => (false, 0),
     };
     let is_in_memory = plan.setting.memory;
-    // Faults alone take a copy only if the cluster can spare it. But a learner whose damage nobody has noticed can get a vote.
-    // Nor does anything protect the first voters of the cluster that memory-only replicas found after they have all restarted.
+    // Faults alone take a copy only if the cluster can spare it. But a learner whose damage nobody
+    // has noticed can get a vote. Nor does anything protect the first voters of the cluster that
+    // memory-only replicas found after they have all restarted.
     if !ends && kills == 0 && is_in_memory && discovery.scenario != Scenario::RestartAll {
         return false;
     }
@@ -131,15 +149,19 @@ fn are_disastrous(events: Events, replicas: usize, harm: &Harm) -> bool {
         && needed < HANDOVER
         && needed + copy * copies * 5 / 4 < grace;
     let hits_the_rest = harm.losses > 0 && 2 * harm.losses >= survivors + ready;
-    hits_the_rest || 2 * destroyed >= voters[0].min(voters[1]) || harm.span > SHORT || !stays && !is_succeeded
+    hits_the_rest
+        || 2 * destroyed >= voters[0].min(voters[1])
+        || harm.span > SHORT
+        || !stays && !is_succeeded
 }
 
-/// Returns a plan with as many of its faults as leave it without a disaster. Long ones are shortened.
+/// Returns a plan with as many of its faults as leave it without a disaster. Long ones are
+/// shortened.
 pub(super) fn soften(plan: Plan) -> Plan {
     let mut soft = Plan { setting: plan.setting, deeds: Vec::new() };
     for deed in plan.deeds {
-        let is_fault =
-            Step::of(&deed, &soft.setting).is_some_and(|step| matches!(step.what, StepKind::Fault(_)));
+        let is_fault = Step::of(&deed, &soft.setting)
+            .is_some_and(|step| matches!(step.what, StepKind::Fault(_)));
         let mut short = deed.clone();
         if let Some(lasting) = short.what.lasting_mut() {
             *lasting = SHORT.saturating_sub(deed.at).min(*lasting);
@@ -162,8 +184,9 @@ mod tests {
 
     #[test]
     fn some_plans_and_at_most_a_tenth_are_disasters() {
-        let disasters =
-            (0..2000).filter(|nth| is_disaster(&plan_of((1 << 63) + nth, &Wishes::default()))).count();
+        let disasters = (0..2000)
+            .filter(|nth| is_disaster(&plan_of((1 << 63) + nth, &Wishes::default())))
+            .count();
         assert!((40..=200).contains(&disasters), "{disasters}");
     }
 }

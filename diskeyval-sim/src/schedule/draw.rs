@@ -1,8 +1,8 @@
-//! Draws a plan: first the settings, with their own mixture of faults, then the faults and requests with
-//! their times.
+//! Draws a plan: first the settings, with their own mixture of faults, then the faults and requests
+//! with their times.
 //!
-//! Each run has few kinds of faults, with its own rates and strengths. If all runs had the same mixture, they
-//! would all find the same errors.
+//! Each run has few kinds of faults, with its own rates and strengths. If all runs had the same
+//! mixture, they would all find the same errors.
 
 mod budget;
 mod init;
@@ -27,7 +27,8 @@ use crate::schedule::plan::{
     Ask, Deed, Disturbance, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Target, Targets, What,
 };
 
-/// The first seed of the runs under load: with large values, far links, and masses of keys. They end at twice this number.
+/// The first seed of the runs under load: with large values, far links, and masses of keys. They
+/// end at twice this number.
 pub const FIRST_UNDER_LOAD: u64 = 1 << 61;
 
 /// The same for the runs with the programs with locks.
@@ -55,7 +56,8 @@ pub struct Wishes {
     pub nodes: Option<usize>,
     /// The length of the fault phase.
     pub hostile: Option<Duration>,
-    /// The kinds of faults. If this is set, the plan has all of them; if it is `None`, some are drawn.
+    /// The kinds of faults. If this is set, the plan has all of them; if it is `None`, some are
+    /// drawn.
     pub faults: Option<Vec<Fault>>,
     /// Never force a new cluster from one node. That breaks guarantees which programs rely on.
     pub whole: bool,
@@ -83,7 +85,10 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     }
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
     let mut plan = if begins_at(FIRST_WITH_PROGRAMS) {
-        programs::with_programs(draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }), wishes)
+        programs::with_programs(
+            draw(&mut choices, &Wishes { whole: true, ..wishes.clone() }),
+            wishes,
+        )
     } else if begins_at(FIRST_UNDER_LOAD) {
         load::draw(&mut choices, wishes)
     } else {
@@ -110,7 +115,12 @@ pub fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
 }
 
 /// Draws the faults and requests of a plan, in addition to `deeds`.
-fn draw_deeds(choices: &mut Choices<'_>, wishes: &Wishes, setting: Setting, mut deeds: Vec<Deed>) -> Plan {
+fn draw_deeds(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: Setting,
+    mut deeds: Vec<Deed>,
+) -> Plan {
     draw_asks(choices, &setting, &mut deeds);
     draw_faults(choices, wishes, &setting, &mut deeds);
     scenarios::draw_renewals(choices, wishes, &setting, &mut deeds);
@@ -126,11 +136,13 @@ fn draw_deeds(choices: &mut Choices<'_>, wishes: &Wishes, setting: Setting, mut 
 
 fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
     let noise = choices.below(1 << 32);
-    let nodes = wishes.nodes.unwrap_or_else(|| *choices.pick(&[3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1, 6, 7]));
+    let nodes =
+        wishes.nodes.unwrap_or_else(|| *choices.pick(&[3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1, 6, 7]));
     let plain = Setting::plain(nodes);
     let hostile = wishes.hostile.unwrap_or_else(|| Duration::from_secs(choices.between(5, 40)));
     let quorum = nodes / 2 + 1;
-    let size = if choices.chance(1, 2) { quorum } else { quorum + choices.place(nodes - quorum + 1) };
+    let size =
+        if choices.chance(1, 2) { quorum } else { quorum + choices.place(nodes - quorum + 1) };
     let mut core: Vec<usize> = (0..nodes).collect();
     while core.len() > size {
         let gone = choices.place(core.len());
@@ -142,25 +154,34 @@ fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
     let heartbeat = election_timeout / *choices.pick(&[6, 6, 6, 10, 3]);
     // Without faults, the longest round trip is well below an election timeout.
     let longest = *choices.pick(&[500, 2_000, 5_000, 20_000]);
-    let delay = (Duration::from_micros(choices.between(20, longest / 2)), Duration::from_micros(longest));
+    let delay =
+        (Duration::from_micros(choices.between(20, longest / 2)), Duration::from_micros(longest));
     let torn = *choices.pick(&[0, 0, 5, 100]);
     let slowest = *choices.pick(&[1, 100, 1_000, 10_000]);
     let disk = (Duration::from_micros(slowest / 10), Duration::from_micros(slowest));
     let buffer = *choices.pick(&[1 << 20, 1 << 20, 64 << 10]);
-    let log_bytes = *choices.pick(&[1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 200_000]);
+    let log_bytes =
+        *choices.pick(&[1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 200_000]);
     let wipes = wishes.faults.as_ref().is_none_or(|faults| faults.contains(&Fault::Wipe));
     let doomed = wipes && nodes > 2 && choices.chance(1, 20);
-    let ruins = wishes.faults.as_ref().is_none_or(|faults| faults.iter().any(|fault| DAMAGE.contains(fault)));
+    let ruins = wishes
+        .faults
+        .as_ref()
+        .is_none_or(|faults| faults.iter().any(|fault| DAMAGE.contains(fault)));
     let ruin = ruins && !doomed && choices.chance(1, 20);
-    let clocks =
-        wishes.faults.as_ref().is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
+    let clocks = wishes
+        .faults
+        .as_ref()
+        .is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
     let lease = !clocks && choices.chance(1, 6);
     let memory = nodes > 2 && !doomed && !ruin && choices.chance(1, 8);
     let reshapes = wishes.faults.as_ref().is_none_or(|faults| faults.contains(&Fault::Reshape));
     let may_reshape = reshapes && nodes > 1 && !doomed && !ruin;
-    let reshape = (may_reshape && choices.chance(1, 4)).then(|| draw_reshape(choices, nodes, memory));
+    let reshape =
+        (may_reshape && choices.chance(1, 4)).then(|| draw_reshape(choices, nodes, memory));
     // Flushes have at least 4 KiB, so the smallest threshold is soon reached.
-    let compact_every = *choices.pick(&[64 << 10, 64 << 10, 64 << 10, 128 << 10, 256 << 10, 1 << 20]);
+    let compact_every =
+        *choices.pick(&[64 << 10, 64 << 10, 64 << 10, 128 << 10, 256 << 10, 1 << 20]);
     // A majority can bootstrap the cluster. The others are admitted later.
     let mut late = Vec::new();
     if nodes > 2 && !doomed && choices.chance(1, 4) {
@@ -195,10 +216,11 @@ fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
     }
 }
 
-/// Draws how the members change. If nodes may lose their state, a cluster needs at least three voters to do
-/// without one.
+/// Draws how the members change. If nodes may lose their state, a cluster needs at least three
+/// voters to do without one.
 fn draw_reshape(choices: &mut Choices<'_>, nodes: usize, memory: bool) -> Reshape {
-    // The voters may not learn in time that a node has lost its state if another process uses its name.
+    // The voters may not learn in time that a node has lost its state if another process uses its
+    // name.
     let twin = nodes > 3 && !memory && choices.chance(1, 3);
     let all = nodes - usize::from(twin);
     let most = if memory { all - 3 } else { all - 1 - usize::from(twin) };
@@ -268,9 +290,14 @@ fn draw_watches(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<De
     }
 }
 
-/// Draws batches and other requests about the same keys, in a quarter of all runs. In some of them, nodes run the release
-/// before, which does not know batches.
-fn draw_batches(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Draws batches and other requests about the same keys, in a quarter of all runs. In some of them,
+/// nodes run the release before, which does not know batches.
+fn draw_batches(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     if !choices.chance(1, 4) {
         return;
     }
@@ -287,7 +314,8 @@ fn draw_batches(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, d
     });
 }
 
-/// Draws requests for the keys of batches, with one of these longest pauses in milliseconds. `request` gets a number below 12.
+/// Draws requests for the keys of batches, with one of these longest pauses in milliseconds.
+/// `request` gets a number below 12.
 fn draw_requests(
     choices: &mut Choices<'_>,
     setting: &Setting,
@@ -311,7 +339,8 @@ fn draw_requests(
     }
 }
 
-/// Draws keys that expire, and leases, in a fifth of all runs. Other requests are about the same keys.
+/// Draws keys that expire, and leases, in a fifth of all runs. Other requests are about the same
+/// keys.
 fn draw_expiry(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
     if !choices.chance(1, 5) {
         return;
@@ -327,14 +356,16 @@ fn draw_expiry(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Dee
     });
 }
 
-/// Draws clients outside the cluster, in a quarter of all runs. They lose their nodes and their sessions.
+/// Draws clients outside the cluster, in a quarter of all runs. They lose their nodes and their
+/// sessions.
 fn draw_outside_clients(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
     deeds: &mut Vec<Deed>,
 ) {
-    let forces = |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
+    let forces =
+        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
     if setting.doomed || setting.ruin || deeds.iter().any(forces) || !choices.chance(1, 4) {
         return;
     }
@@ -365,7 +396,10 @@ fn draw_outside_clients(
         let fault = *choices.pick(&[Fault::LostClients, Fault::LostClients, Fault::PausedClient]);
         let lasting = Duration::from_millis(*choices.pick(&[20, 500, 4_000]));
         let strength = choices.below(1 << 16);
-        deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+        deeds.push(Deed {
+            at,
+            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+        });
         at += Duration::from_millis(choices.between(10, pause));
     }
 }
@@ -382,7 +416,12 @@ fn draw_write(choices: &mut Choices<'_>, largest: usize) -> Request {
     }
 }
 
-fn draw_faults(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_faults(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     if setting.doomed {
         return scenarios::draw_lost_majority(choices, setting, deeds);
     }
@@ -415,7 +454,8 @@ fn draw_faults(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, de
         }
         let mut disturbance = draw_fault(choices, &armed, setting, longest);
         deeds.push(Deed { at, what: What::Disturb(disturbance.clone()) });
-        // A single fault is the easiest to survive, so others may hit the same node at the same time.
+        // A single fault is the easiest to survive, so others may hit the same node at the same
+        // time.
         while choices.chance(1, 3) {
             let more = draw_fault(choices, &armed, setting, longest);
             disturbance = Disturbance { nodes: disturbance.nodes, ..more };
@@ -424,8 +464,8 @@ fn draw_faults(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, de
     }
 }
 
-/// Faults that a disk does not report. A cluster that is busy with damage finds nothing else, so few runs
-/// have them.
+/// Faults that a disk does not report. A cluster that is busy with damage finds nothing else, so
+/// few runs have them.
 const DAMAGE: &[Fault] = &[
     Fault::BitFlip,
     Fault::ZeroedSector,
@@ -435,15 +475,16 @@ const DAMAGE: &[Fault] = &[
     Fault::PutBack,
 ];
 
-/// Faults after which a node may stop until an operator acts: it finds the superblock of another one, for example. While the
-/// members change, all of them are needed.
+/// Faults after which a node may stop until an operator acts: it finds the superblock of another
+/// one, for example. While the members change, all of them are needed.
 const STOPPING: &[Fault] = &[Fault::FailedRead, Fault::SwappedFile];
 
 /// Faults that break the assumptions of leases.
 const CLOCKS: &[Fault] = &[Fault::ClockRate, Fault::ClockStep, Fault::ClockStop];
 
 /// Faults that a disk reports.
-const FAILURES: &[Fault] = &[Fault::FullDisk, Fault::FailedSync, Fault::FailedWrite, Fault::FailedRead];
+const FAILURES: &[Fault] =
+    &[Fault::FullDisk, Fault::FailedSync, Fault::FailedWrite, Fault::FailedRead];
 
 fn draw_fault_kinds(choices: &mut Choices<'_>, setting: &Setting) -> Vec<Fault> {
     let (fails, is_damaged) = (choices.chance(1, 3), setting.ruin || choices.chance(1, 3));
@@ -463,7 +504,12 @@ fn draw_fault_kinds(choices: &mut Choices<'_>, setting: &Setting) -> Vec<Fault> 
     Fault::ALL.iter().copied().filter(may_be).filter(|_| choices.chance(1, 3)).collect()
 }
 
-fn draw_fault(choices: &mut Choices<'_>, armed: &[Fault], setting: &Setting, longest: u64) -> Disturbance {
+fn draw_fault(
+    choices: &mut Choices<'_>,
+    armed: &[Fault],
+    setting: &Setting,
+    longest: u64,
+) -> Disturbance {
     Disturbance {
         fault: *choices.pick(armed),
         nodes: Targets {
@@ -524,7 +570,8 @@ mod tests {
     #[test]
     fn any_bytes_draw_a_plan() {
         for length in 0..200usize {
-            let bytes: Vec<u8> = (0..length).map(|at| u8::try_from(at * 37 % 251).expect("small")).collect();
+            let bytes: Vec<u8> =
+                (0..length).map(|at| u8::try_from(at * 37 % 251).expect("small")).collect();
             let plan = draw(
                 &mut Choices::from_bytes(&bytes),
                 &Wishes { hostile: Some(Duration::from_secs(1)), ..Wishes::default() },

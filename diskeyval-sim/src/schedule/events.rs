@@ -1,4 +1,5 @@
-//! The scenario `events`: what the platform does follows from the noise of the plan. Each part is drawn without regard to the others.
+//! The scenario `events`: what the platform does follows from the noise of the plan. Each part is
+//! drawn without regard to the others.
 
 use core::time::Duration;
 
@@ -70,8 +71,12 @@ impl Events {
             _ => [choices.place(all + 1), choices.place(successors + 1)],
         };
         let delay = choices.span((Duration::ZERO, SECOND * 4));
-        let start =
-            *choices.pick(&[Start::Ready, Start::Before(delay), Start::After(delay), Start::After(delay)]);
+        let start = *choices.pick(&[
+            Start::Ready,
+            Start::Before(delay),
+            Start::After(delay),
+            Start::After(delay),
+        ]);
         // Narrow links need the default timeouts.
         let is_slow = choices.chance(1, 2) && discovery.haste == 1 && successors > 0;
         Events {
@@ -83,7 +88,12 @@ impl Events {
             successors: (successors, start),
             lasting_successors,
             copy: if is_slow { choices.span((SECOND, HANDOVER * 3)) } else { Duration::ZERO },
-            hidden: *choices.pick(&[Hidden::Nobody, Hidden::Nobody, Hidden::Ending, Hidden::Successors]),
+            hidden: *choices.pick(&[
+                Hidden::Nobody,
+                Hidden::Nobody,
+                Hidden::Ending,
+                Hidden::Successors,
+            ]),
             kill: choices.chance(1, 3).then(|| choices.span((Duration::ZERO, SECOND * 6))),
         }
     }

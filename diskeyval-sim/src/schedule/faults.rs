@@ -71,10 +71,17 @@ faults! {
 }
 
 impl Fault {
-    /// The faults that do nothing in a run with discovery. They need an operator, or name the members of a configuration.
+    /// The faults that do nothing in a run with discovery. They need an operator, or name the
+    /// members of a configuration.
     #[cfg(feature = "testing")]
-    pub(crate) const NEED_FIXED_PEERS: &'static [Fault] =
-        &[Fault::SwappedFile, Fault::PutBack, Fault::Liar, Fault::Reshape, Fault::Recover, Fault::OldProgram];
+    pub(crate) const NEED_FIXED_PEERS: &'static [Fault] = &[
+        Fault::SwappedFile,
+        Fault::PutBack,
+        Fault::Liar,
+        Fault::Reshape,
+        Fault::Recover,
+        Fault::OldProgram,
+    ];
 }
 
 impl fmt::Display for Fault {

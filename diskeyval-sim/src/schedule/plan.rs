@@ -1,7 +1,7 @@
 //! The input of a run: its settings, and every fault and client request, each with its time.
 //!
-//! The plan alone determines the run: the same plan always gives the same events. A seed is expanded into a
-//! plan ([`draw`](crate::draw)); a schedule file is a plan as text ([`text`]).
+//! The plan alone determines the run: the same plan always gives the same events. A seed is
+//! expanded into a plan ([`draw`](crate::draw)); a schedule file is a plan as text ([`text`]).
 
 #[cfg(feature = "arbitrary")]
 mod bytes;
@@ -16,21 +16,25 @@ use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use extra::Extra;
 
-/// Clients with this number or a higher one are programs outside the cluster. They choose their nodes themselves.
+/// Clients with this number or a higher one are programs outside the cluster. They choose their
+/// nodes themselves.
 pub const OUTSIDE: u64 = 1001;
 
-/// A [`Request::Scan`] of a key with this number or a higher one reads the keys of batches in pages of one or two keys.
+/// A [`Request::Scan`] of a key with this number or a higher one reads the keys of batches in pages
+/// of one or two keys.
 pub const PAGES: u64 = 1000;
 
-/// A [`Fault::PausedClient`] with this bit in its strength ends the process of the client. The next one begins after the pause.
+/// A [`Fault::PausedClient`] with this bit in its strength ends the process of the client. The next
+/// one begins after the pause.
 pub const ENDS_PROCESS: u64 = 1 << 16;
 
-/// A [`Fault::SlowLink`] with this bit in its strength holds back all messages from the target to the second node, also those
-/// in transit. Schedules call it `hold`.
+/// A [`Fault::SlowLink`] with this bit in its strength holds back all messages from the target to
+/// the second node, also those in transit. Schedules call it `hold`.
 pub const HOLDS: u64 = 1 << 16;
 
-/// A [`Fault::Transfer`] with this bit in its strength makes the election timer of the target due, if less jitter would have.
-/// Schedules call it `time-out`. It needs an [exact](Setting::is_exact) run.
+/// A [`Fault::Transfer`] with this bit in its strength makes the election timer of the target due,
+/// if less jitter would have. Schedules call it `time-out`. It needs an [exact](Setting::is_exact)
+/// run.
 pub const TIMES_OUT: u64 = 1 << 16;
 
 /// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
@@ -39,7 +43,8 @@ pub const EXACT: u64 = 1 << 63;
 /// The bit of [`Setting::noise`] that lets the nodes run the programs with locks.
 pub(crate) const PROGRAMS: u64 = 1 << 32;
 
-/// The keys of batches begin with this number. The history leaves them out, since it has one key an operation.
+/// The keys of batches begin with this number. The history leaves them out, since it has one key an
+/// operation.
 pub(crate) const BATCHED_KEYS: u64 = 100;
 
 /// The usual timeout of a request.
@@ -58,7 +63,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Returns whether nodes may lose acknowledged state without any way to detect it. No rule can hold then.
+    /// Returns whether nodes may lose acknowledged state without any way to detect it. No rule can
+    /// hold then.
     pub fn forgets(&self) -> bool {
         self.setting.ruin && self.has(Fault::PutBack)
     }
@@ -68,7 +74,8 @@ impl Plan {
         self.has(Fault::Recover)
     }
 
-    /// Returns whether nothing changes the rate or the time of a clock. In the recovery phase, flapping nodes have wrong clocks.
+    /// Returns whether nothing changes the rate or the time of a clock. In the recovery phase,
+    /// flapping nodes have wrong clocks.
     pub(crate) fn has_even_clocks(&self) -> bool {
         let is_skewed = self.setting.rest == Rest::Flapping && !self.setting.lease;
         !is_skewed
@@ -88,7 +95,9 @@ impl Plan {
     }
 
     fn has(&self, fault: Fault) -> bool {
-        self.deeds.iter().any(|deed| matches!(&deed.what, What::Disturb(what) if what.fault == fault))
+        self.deeds
+            .iter()
+            .any(|deed| matches!(&deed.what, What::Disturb(what) if what.fault == fault))
     }
 }
 
@@ -101,7 +110,8 @@ pub struct Setting {
     pub nodes: usize,
     /// The length of the fault phase, in simulated time.
     pub hostile: Duration,
-    /// The nodes that stay up and connected in the recovery phase; a majority. `rest` describes the others.
+    /// The nodes that stay up and connected in the recovery phase; a majority. `rest` describes the
+    /// others.
     pub core: Vec<usize>,
     /// What happens to the other nodes in the recovery phase.
     pub rest: Rest,
@@ -119,14 +129,14 @@ pub struct Setting {
     pub disk: (Duration, Duration),
     /// The number of bytes that a connection buffers before its sender has to wait.
     pub buffer: usize,
-    /// The number of bytes of log that a node may hold. If it is small, writes are refused once the log is
-    /// full.
+    /// The number of bytes of log that a node may hold. If it is small, writes are refused once the
+    /// log is full.
     pub log_bytes: usize,
-    /// Whether leaders use leases. Clock rates then differ by no more than leases allow, unless a fault
-    /// changes them.
+    /// Whether leaders use leases. Clock rates then differ by no more than leases allow, unless a
+    /// fault changes them.
     pub lease: bool,
-    /// Whether nodes run in memory only. A node that crashes loses its state, so only nodes that the cluster
-    /// can spare crash.
+    /// Whether nodes run in memory only. A node that crashes loses its state, so only nodes that
+    /// the cluster can spare crash.
     pub memory: bool,
     /// How the members change, if they do.
     pub reshape: Option<Reshape>,
@@ -134,18 +144,19 @@ pub struct Setting {
     pub compact_every: u64,
     /// Nodes that start later than the others, and when.
     pub late: Vec<(usize, Duration)>,
-    /// Whether a majority may lose its disks. The recovery phase then only checks that no second cluster
-    /// forms.
+    /// Whether a majority may lose its disks. The recovery phase then only checks that no second
+    /// cluster forms.
     pub doomed: bool,
-    /// Whether the disks of all nodes may be damaged, and directories replaced by old copies. The recovery
-    /// phase then expects no progress. Once a directory was replaced, the only check left is that nothing
-    /// panics.
+    /// Whether the disks of all nodes may be damaged, and directories replaced by old copies. The
+    /// recovery phase then expects no progress. Once a directory was replaced, the only check left
+    /// is that nothing panics.
     pub ruin: bool,
 }
 
 impl Setting {
-    /// Returns whether the run leaves nothing to chance, as those of the explorer do. Each delay is the
-    /// shortest, all clocks show the same, each node has a fixed jitter, and the strength of a power cut says what the disk keeps.
+    /// Returns whether the run leaves nothing to chance, as those of the explorer do. Each delay is
+    /// the shortest, all clocks show the same, each node has a fixed jitter, and the strength of a
+    /// power cut says what the disk keeps.
     pub fn is_exact(&self) -> bool {
         self.noise & EXACT != 0
     }
@@ -170,7 +181,8 @@ impl Setting {
         self.nodes - self.reshape.map_or(0, |reshape| reshape.spare + usize::from(reshape.twin))
     }
 
-    /// Returns the number of the node whose name `node` uses: its own, unless it is the twin of the first.
+    /// Returns the number of the node whose name `node` uses: its own, unless it is the twin of the
+    /// first.
     pub fn namesake(&self, node: usize) -> usize {
         let is_twin = self.reshape.is_some_and(|reshape| reshape.twin) && node + 1 == self.nodes;
         if is_twin { 0 } else { node }
@@ -228,7 +240,8 @@ pub enum What {
     Ask(Ask),
     /// A fault begins, and ends after a while.
     Disturb(Disturbance),
-    /// A fault or a setting of schedules that [`Fault`] and [`Setting`] lack. Its `Display` output says what it is.
+    /// A fault or a setting of schedules that [`Fault`] and [`Setting`] lack. Its `Display` output
+    /// says what it is.
     Extra(Extra),
 }
 
@@ -236,9 +249,8 @@ impl What {
     /// Returns how long a fault lasts.
     pub(crate) fn lasting_mut(&mut self) -> Option<&mut Duration> {
         match self {
-            What::Disturb(Disturbance { lasting, .. }) | What::Extra(Extra::Fault { lasting, .. }) => {
-                Some(lasting)
-            }
+            What::Disturb(Disturbance { lasting, .. })
+            | What::Extra(Extra::Fault { lasting, .. }) => Some(lasting),
             What::Ask(_) | What::Extra(Extra::Setting(_)) => None,
         }
     }
@@ -290,9 +302,11 @@ pub enum Request {
     SwapRevision,
     /// Adds one to the counter with the number of the key.
     Add,
-    /// Changes the key and its neighbours in one batch. Some operations expect what this client last saw.
+    /// Changes the key and its neighbours in one batch. Some operations expect what this client
+    /// last saw.
     Batch,
-    /// Appends a new value, with the key as the prefix. That needs a level of the log that the release before lacks.
+    /// Appends a new value, with the key as the prefix. That needs a level of the log that the
+    /// release before lacks.
     Append,
     /// Sets the key to a new value, and lets it expire after a while, or with a lease of the node.
     SetExpiring,

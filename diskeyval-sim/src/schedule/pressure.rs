@@ -38,11 +38,14 @@ impl Shortages {
         found
     }
 
-    /// Returns how long a machine needs to send or to store so many bytes of copies, and to take so many steps with other machines.
+    /// Returns how long a machine needs to send or to store so many bytes of copies, and to take so
+    /// many steps with other machines.
     pub(crate) fn explain(self, bytes: u32, steps: u32) -> Duration {
-        let at = |rate: u32| Duration::from_secs(bytes.into()).checked_div(rate).unwrap_or_default();
+        let at =
+            |rate: u32| Duration::from_secs(bytes.into()).checked_div(rate).unwrap_or_default();
         let work = Duration::from_nanos(u64::from(bytes) * u64::from(self.nanos));
-        let stalls = u32::try_from(work.as_millis() / SLICE.as_millis()).expect("a short time") + steps;
+        let stalls =
+            u32::try_from(work.as_millis() / SLICE.as_millis()).expect("a short time") + steps;
         work + self.stall * stalls + at(self.uplink) + at(self.disk)
     }
 }
@@ -61,7 +64,8 @@ pub(crate) struct Rush {
 impl Rush {
     pub(crate) fn of(settings: impl IntoIterator<Item = ExtraSetting>) -> Rush {
         let seconds = |count: u32| Duration::from_secs(count.into());
-        let mut rush = Rush { joiners: 0, drain: 0, grace: seconds(LONG_GRACE), expiry: 0, burst: false };
+        let mut rush =
+            Rush { joiners: 0, drain: 0, grace: seconds(LONG_GRACE), expiry: 0, burst: false };
         for setting in settings {
             match setting {
                 ExtraSetting::Rush { joiners, expiry, burst } => {

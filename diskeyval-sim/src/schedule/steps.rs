@@ -1,7 +1,8 @@
 //! A plan as the world runs it: faults with named parameters, and the variants of the run.
 //!
-//! A [`Plan`] is released, so its faults have one `strength` for all parameters, further faults are packed into others, and the
-//! digits of its `noise` select variants. Only plans, their drawing and their shrinking know that. This module decodes it.
+//! A [`Plan`] is released, so its faults have one `strength` for all parameters, further faults are
+//! packed into others, and the digits of its `noise` select variants. Only plans, their drawing and
+//! their shrinking know that. This module decodes it.
 
 use core::time::Duration;
 
@@ -235,7 +236,8 @@ impl Step {
         let what = match &deed.what {
             What::Extra(Extra::Setting(_)) => return None,
             &What::Extra(Extra::Fault { fault, target, lasting }) => {
-                let (name, action, one) = (fault.name(), extra_action(fault), Victim { target, fallback: 0 });
+                let (name, action, one) =
+                    (fault.name(), extra_action(fault), Victim { target, fallback: 0 });
                 StepKind::Fault(Injection { name, action, one, other: one, group: 0, lasting })
             }
             What::Ask(ask) => StepKind::Ask(ask.clone()),
@@ -351,7 +353,9 @@ fn extra_action(fault: ExtraFault) -> Action {
             Action::WrongTime { seconds: i64::from(seconds) * if ahead { 1 } else { -1 } }
         }
         ExtraFault::Deploy {} => Action::Deploy,
-        ExtraFault::TerminateClient { client } => Action::OfClients(OfClients::Terminate { client }),
+        ExtraFault::TerminateClient { client } => {
+            Action::OfClients(OfClients::Terminate { client })
+        }
         ExtraFault::DeployClients {} => Action::OfClients(OfClients::Deploy),
         ExtraFault::LateWrite { writes } => Action::OfClients(OfClients::LateWrite { writes }),
         ExtraFault::Restart {} => Action::Restart,
@@ -397,7 +401,8 @@ impl Grace {
 /// The default of [`ExtraSetting::Patience`]. A test can sleep until a key of an hour has expired.
 pub(crate) const PATIENCE: (u32, u32) = (60, 65 * 60);
 
-/// How replicas with discovery run. [`ExtraSetting::Discovery`] and [`ExtraSetting::Platform`] describe the fields.
+/// How replicas with discovery run. [`ExtraSetting::Discovery`] and [`ExtraSetting::Platform`]
+/// describe the fields.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Discovery {
     pub(crate) scenario: Scenario,
@@ -416,9 +421,14 @@ impl Discovery {
         });
         let (zones, temporary) = platform.unwrap_or_default();
         ExtraSetting::all_of(&plan.deeds).find_map(|setting| match setting {
-            ExtraSetting::Discovery { scenario, replicas, haste, after } => {
-                Some(Discovery { scenario, replicas: replicas as usize, haste, after, zones, temporary })
-            }
+            ExtraSetting::Discovery { scenario, replicas, haste, after } => Some(Discovery {
+                scenario,
+                replicas: replicas as usize,
+                haste,
+                after,
+                zones,
+                temporary,
+            }),
             _ => None,
         })
     }
@@ -428,7 +438,8 @@ impl Discovery {
         if matches!(self.scenario, Scenario::Alone | Scenario::SoleVoter) { 1 } else { VOTERS }
     }
 
-    /// Returns both the grace period of a bootstrap and the time after which a silent member is replaced.
+    /// Returns both the grace period of a bootstrap and the time after which a silent member is
+    /// replaced.
     pub(crate) fn patience(self) -> Duration {
         Duration::from_secs(10) / self.haste
     }
@@ -449,7 +460,8 @@ pub(crate) struct Variants {
     pub(crate) client_access: Vec<diskeyval_core::ClientAccess>,
     /// Clients may get answers from two clusters.
     pub(crate) may_have_two_clusters: bool,
-    /// Nodes leave entries for their next turn, as adapters do. A program that drives an engine by hand does not.
+    /// Nodes leave entries for their next turn, as adapters do. A program that drives an engine by
+    /// hand does not.
     pub(crate) applies_later: bool,
     /// A program watches for changes. Only without one do leaders delay commit messages.
     pub(crate) wants_events: bool,
@@ -473,7 +485,8 @@ impl Variants {
                 || Discovery::of(plan).is_some_and(|it| it.scenario >= Scenario::Pressure),
             wants_events: variant % 3 != 1,
             // Counts and appends need the present release everywhere.
-            may_stay_old: variant.is_multiple_of(2) && ExtraSetting::ranges_after(&plan.deeds).is_none(),
+            may_stay_old: variant.is_multiple_of(2)
+                && ExtraSetting::ranges_after(&plan.deeds).is_none(),
             priorities: (variant % 5 == 2).then_some(variant / 5),
         }
     }
@@ -493,7 +506,8 @@ impl Variants {
         self.extras.iter().any(|setting| matches!(setting, ExtraSetting::Ranges { .. }))
     }
 
-    /// Returns `true` in the runs of the table of costs. Their callers count as the program of a user.
+    /// Returns `true` in the runs of the table of costs. Their callers count as the program of a
+    /// user.
     pub(crate) fn has_callers(&self) -> bool {
         self.extras.contains(&ExtraSetting::Callers {})
     }
@@ -512,13 +526,16 @@ impl Variants {
     pub(crate) fn grace(&self) -> Grace {
         let seconds = |count: u32| (count > 0).then(|| Duration::from_secs(count.into()));
         let set = self.extras.iter().rev().find_map(|setting| match *setting {
-            ExtraSetting::Grace { handover, stated, real } => {
-                Some(Grace { handover: seconds(handover)?, stated: seconds(stated), real: seconds(real) })
-            }
+            ExtraSetting::Grace { handover, stated, real } => Some(Grace {
+                handover: seconds(handover)?,
+                stated: seconds(stated),
+                real: seconds(real),
+            }),
             _ => None,
         });
         set.unwrap_or_else(|| {
-            let is_under_pressure = self.discovery.is_some_and(|it| it.scenario == Scenario::Pressure);
+            let is_under_pressure =
+                self.discovery.is_some_and(|it| it.scenario == Scenario::Pressure);
             let grace = is_under_pressure.then(|| Rush::of(self.extras.iter().copied()).grace);
             Grace { handover: HANDOVER, stated: grace, real: grace }
         })
@@ -533,7 +550,8 @@ impl Variants {
         set.unwrap_or(0)
     }
 
-    /// Returns whether some calls of `init` have a backup; `None` if the nodes bootstrap by themselves.
+    /// Returns whether some calls of `init` have a backup; `None` if the nodes bootstrap by
+    /// themselves.
     pub(crate) fn init(&self) -> Option<bool> {
         self.extras.iter().rev().find_map(|setting| match *setting {
             ExtraSetting::Init { backups } => Some(backups),
@@ -562,9 +580,8 @@ impl Variants {
 
     /// Returns whether a node uses lease reads if the plan has them.
     pub(crate) fn allows_leases(&self, node: usize) -> bool {
-        !self
-            .extras
-            .iter()
-            .any(|setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)))
+        !self.extras.iter().any(
+            |setting| matches!(setting, ExtraSetting::NoLease { group } if group.contains(node)),
+        )
     }
 }

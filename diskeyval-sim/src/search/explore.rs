@@ -1,9 +1,10 @@
 //! Searches small clusters exhaustively, up to a bound.
 //!
-//! A [`Scope`] is an [exact](crate::plan::Setting::is_exact) run: real engines, the rules of the simulator, and nothing left to
-//! chance. Before each of its steps the explorer tries every *move* that changes the step: a message is late or lost, a disk or
-//! a timer is late, an election starts early, a node crashes with some of its unsynced data. It visits all runs with no move,
-//! then all with one, then with two, so a violation is found with the fewest. This is delay-bounded search.
+//! A [`Scope`] is an [exact](crate::plan::Setting::is_exact) run: real engines, the rules of the
+//! simulator, and nothing left to chance. Before each of its steps the explorer tries every *move*
+//! that changes the step: a message is late or lost, a disk or a timer is late, an election starts
+//! early, a node crashes with some of its unsynced data. It visits all runs with no move, then all
+//! with one, then with two, so a violation is found with the fewest. This is delay-bounded search.
 //!
 //! Moves are faults of a [`Plan`], so a violation is an ordinary schedule.
 //!
@@ -32,7 +33,8 @@ use crate::trace::observe::Violation;
 pub struct Bounds {
     /// The most moves in one run.
     pub moves: u32,
-    /// Runs with at most this many moves have a recovery phase, which checks progress and takes most of their time.
+    /// Runs with at most this many moves have a recovery phase, which checks progress and takes
+    /// most of their time.
     pub recovering: u32,
     /// The search gives up after about this many states.
     pub states: u64,
@@ -58,7 +60,8 @@ pub struct Counts {
     pub runs: u64,
     /// Those of them that were left at a state that another run had reached.
     pub merged: u64,
-    /// The states that were checked in the fault phase: one after each step in which a node took a turn.
+    /// The states that were checked in the fault phase: one after each step in which a node took a
+    /// turn.
     pub states: u64,
 }
 

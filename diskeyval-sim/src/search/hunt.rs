@@ -10,14 +10,16 @@ use diskeyval_proto::internal::SmallSort;
 
 use crate::scenario::run::{Ran, Wanted, run_without};
 use crate::schedule::draw::{
-    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES, WITH_STOPS, Wishes, plan_of,
+    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES, WITH_STOPS, Wishes,
+    plan_of,
 };
 use crate::trace::coverage::Coverage;
 use crate::trace::observe::Violation;
 use crate::workload::procedures;
 
-/// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], one under load, one with discovery, one
-/// under pressure, one with stops, one with `init`, and one with ranges. They find other faults than the standard clients do.
+/// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`],
+/// one under load, one with discovery, one under pressure, one with stops, one with `init`, and one
+/// with ranges. They find other faults than the standard clients do.
 const FURTHER_RUNS: [(u64, u64); 7] = [
     (8, procedures::FIRST),
     (10, FIRST_UNDER_LOAD),
@@ -60,7 +62,8 @@ pub struct Bag {
     pub asked: u64,
     /// The number of requests with an unknown outcome.
     pub unknown: u64,
-    /// The number of runs in which at least four requests were in flight at the same time. A seed can have several runs.
+    /// The number of runs in which at least four requests were in flight at the same time. A seed
+    /// can have several runs.
     pub concurrent: u64,
     /// A hash of all runs.
     pub digest: u128,
@@ -72,7 +75,8 @@ pub fn run_seed(seed: u64, wishes: &Wishes, wanted: Wanted<'_>, off: &[&str]) ->
     run_without(&plan, wanted, off)
 }
 
-/// Runs the seeds. Calls `go_on` before each of them with the results so far; `false` ends the hunt.
+/// Runs the seeds. Calls `go_on` before each of them with the results so far; `false` ends the
+/// hunt.
 pub fn hunt(quarry: &Quarry, go_on: &(dyn Fn(&Bag) -> bool + Sync)) -> Bag {
     let shared = Mutex::new((quarry.seeds.clone(), Bag::default()));
     let work = || {

@@ -1,11 +1,11 @@
-//! Enumerates crashes: every state in which a crash of the machine may leave a node's directory, and what the
-//! node recovers from it.
+//! Enumerates crashes: every state in which a crash of the machine may leave a node's directory,
+//! and what the node recovers from it.
 //!
-//! One run is recorded (`record`), operation by operation. For each operation, every possible result of a
-//! crash is enumerated as a directory, called an *image*. A fresh node is opened on each image. It must find
-//! what was durable, or something that was being written. It must not report damage or halt, and must find
-//! the same when it is opened again. For a sample of images, the opening itself is interrupted in the same
-//! way, at every operation.
+//! One run is recorded (`record`), operation by operation. For each operation, every possible
+//! result of a crash is enumerated as a directory, called an *image*. A fresh node is opened on
+//! each image. It must find what was durable, or something that was being written. It must not
+//! report damage or halt, and must find the same when it is opened again. For a sample of images,
+//! the opening itself is interrupted in the same way, at every operation.
 
 mod bed;
 mod crash;
@@ -85,7 +85,8 @@ pub struct Failed {
     pub how: String,
     /// What the node did wrong.
     pub what: String,
-    /// The operations before the crash and a description of the files, if only this image was checked.
+    /// The operations before the crash and a description of the files, if only this image was
+    /// checked.
     pub story: Vec<String>,
 }
 
@@ -117,7 +118,9 @@ pub fn enumerate(recording: &Recording, wanted: Wanted) -> Tally {
         // The same bytes count as another image if other states are allowed.
         let mut key = [0; 48];
         key[..16].copy_from_slice(&image.sum().to_le_bytes());
-        for (at, number) in [step.durable, step.recorded, usize::from(step.is_told)].into_iter().enumerate() {
+        for (at, number) in
+            [step.durable, step.recorded, usize::from(step.is_told)].into_iter().enumerate()
+        {
             key[16 + at * 8..][..8].copy_from_slice(&(number as u64).to_le_bytes());
         }
         if !seen.insert(xxh3_128(&key)) {
@@ -127,7 +130,9 @@ pub fn enumerate(recording: &Recording, wanted: Wanted) -> Tally {
         tally.images += 1;
         let is_wanted = match wanted.only {
             Some(only) => number == only,
-            None => number % wanted.every == 0 && number / wanted.every % wanted.part.1 == wanted.part.0,
+            None => {
+                number % wanted.every == 0 && number / wanted.every % wanted.part.1 == wanted.part.0
+            }
         };
         if is_wanted {
             judge.judge(number, place, step, crash, image, &mut tally);
@@ -138,8 +143,8 @@ pub fn enumerate(recording: &Recording, wanted: Wanted) -> Tally {
     tally
 }
 
-/// Calls a function for every state that a crash may leave at any operation. The same state may come several
-/// times.
+/// Calls a function for every state that a crash may leave at any operation. The same state may
+/// come several times.
 fn each_image(
     recording: &Recording,
     take: &mut dyn FnMut(usize, &Step, &Crash, &Directory) -> ControlFlow<()>,
@@ -207,7 +212,8 @@ impl<'r> Judge<'r> {
         let mut worst = image.clone();
         let result = catch(|| {
             let one_of = if image.is_synced() { CUT_SHORT } else { CUT_SHORT_IN_CACHE };
-            let wants_more = self.wanted.only.is_some() || number.is_multiple_of(self.wanted.every * one_of);
+            let wants_more =
+                self.wanted.only.is_some() || number.is_multiple_of(self.wanted.every * one_of);
             self.go_on(legal, image, number, &mut |before, op, is_open| {
                 if wants_more {
                     cut_short.push((before.clone(), op.clone(), is_open));
@@ -244,7 +250,8 @@ impl<'r> Judge<'r> {
                     },
                     crash.rest
                 );
-                let story = if self.wanted.only.is_some() { self.story(place, &worst) } else { Vec::new() };
+                let story =
+                    if self.wanted.only.is_some() { self.story(place, &worst) } else { Vec::new() };
                 tally.failed.push(Failed { image: number, how, what, story });
             }
         }
@@ -271,22 +278,27 @@ impl<'r> Judge<'r> {
             Outcome::Stuck => return Err("S15: it never opens".into()),
         };
         if legal.incarnation.is_some_and(|incarnation| incarnation != found.incarnation) {
-            return Err(format!("S15: it is {} now, and its incarnation was told before", found.incarnation));
+            return Err(format!(
+                "S15: it is {} now, and its incarnation was told before",
+                found.incarnation
+            ));
         }
         let place = found.judge(legal.images, &self.recording.agreed)?;
         match open(&self.settings, !seed, &mut directory, |_, _, _| {}) {
             Outcome::Open(again) if again == found => {
                 Ok(End { place, is_rotten: false, incarnation: Some(found.incarnation) })
             }
-            Outcome::Open(again) => {
-                Err(format!("S15: at first it finds {}, and the second time {}", found.tell(), again.tell()))
-            }
+            Outcome::Open(again) => Err(format!(
+                "S15: at first it finds {}, and the second time {}",
+                found.tell(),
+                again.tell()
+            )),
             other => Err(format!("S15: the second time it comes to {other:?}")),
         }
     }
 
-    /// Interrupts an opening. Before the node is open, all states that were allowed still are; afterwards,
-    /// only the one that it found.
+    /// Interrupts an opening. Before the node is open, all states that were allowed still are;
+    /// afterwards, only the one that it found.
     fn check_opening(
         &self,
         legal: Legal<'_>,
@@ -316,14 +328,16 @@ impl<'r> Judge<'r> {
 
     /// Describes how an image was made: the last operations before it, and its files.
     fn story(&self, place: usize, image: &Directory) -> Vec<String> {
-        let before = self.recording.moves[..=place].iter().enumerate().skip(place.saturating_sub(STORY));
+        let before =
+            self.recording.moves[..=place].iter().enumerate().skip(place.saturating_sub(STORY));
         let told = |(place, moved): (usize, &Move)| match moved {
             Move::Op(step) => format!("operation {place}: {}", describe(&step.op)),
             Move::Rot(file, at) => format!("move {place}: byte {at} of {file} rots"),
             Move::PowerCut => format!("move {place}: a power cut"),
         };
         let mut story: Vec<String> = before.map(told).collect();
-        let files: Vec<_> = image.contents().into_iter().map(|(name, bytes)| (name, bytes.into())).collect();
+        let files: Vec<_> =
+            image.contents().into_iter().map(|(name, bytes)| (name, bytes.into())).collect();
         let described = diskeyval_core::storage::describe(&files);
         story.extend(described.lines.into_iter().map(|(file, line)| format!("{file}: {line}")));
         story
@@ -348,8 +362,8 @@ struct End {
     incarnation: Option<Incarnation>,
 }
 
-/// Returns whether a power loss makes a directory forget a new file. Adapters have to sync the directory, so
-/// this mutant is not in the core.
+/// Returns whether a power loss makes a directory forget a new file. Adapters have to sync the
+/// directory, so this mutant is not in the core.
 fn entries_are_lost() -> bool {
     #[cfg(feature = "mutants")]
     return diskeyval_proto::mutants::acts(diskeyval_proto::mutants::Mutant::EntryNotDurable);

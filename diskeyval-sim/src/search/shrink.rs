@@ -19,15 +19,21 @@ pub struct Shrunk {
     pub tried: u64,
 }
 
-/// Shrinks a plan with the standard clients; `None` if it does not fail. Calls `go_on` before each attempt
-/// with the number of attempts so far; `false` ends the search.
+/// Shrinks a plan with the standard clients; `None` if it does not fail. Calls `go_on` before each
+/// attempt with the number of attempts so far; `false` ends the search.
 pub fn shrink(plan: &Plan, off: &[&str], go_on: &mut dyn FnMut(u64) -> bool) -> Option<Shrunk> {
     let shrunk = shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)?;
     let (mut rules, mut story) = (invariants(&shrunk.plan).without(off), Story::default());
     let rules = has_models(&shrunk.plan).then_some(&mut rules as _);
-    let ran =
-        run_watched(&shrunk.plan, rules.into_iter().chain([&mut story as _]).collect(), Wanted::default());
-    Some(Shrunk { violation: story.explain(shrunk.violation, Time(0) + ran.simulated, true), ..shrunk })
+    let ran = run_watched(
+        &shrunk.plan,
+        rules.into_iter().chain([&mut story as _]).collect(),
+        Wanted::default(),
+    );
+    Some(Shrunk {
+        violation: story.explain(shrunk.violation, Time(0) + ran.simulated, true),
+        ..shrunk
+    })
 }
 
 /// Shrinks a plan that fails when `run` runs it; `None` if it does not fail.

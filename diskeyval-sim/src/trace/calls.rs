@@ -35,7 +35,8 @@ impl Calls {
             Answer::Scanned(result) => result.as_ref().err(),
             _ => return,
         };
-        self.accepted_writes += u64::from(matches!(answer, Answer::Written(Ok(_)) | Answer::Batched(Ok(_))));
+        self.accepted_writes +=
+            u64::from(matches!(answer, Answer::Written(Ok(_)) | Answer::Batched(Ok(_))));
         match error {
             None => self.accepted += 1,
             Some(Error::Unknown(_)) => self.unknown += 1,

@@ -18,7 +18,8 @@ const ROLES: [&str; 4] = ["follower", "pre-candidate", "candidate", "leader"];
 pub struct Coverage {
     words: Vec<[u64; 4]>,
     roles: [[u64; 4]; 4],
-    /// Turns with no input, with one, and with several. A turn is too frequent to look up a name for it.
+    /// Turns with no input, with one, and with several. A turn is too frequent to look up a name
+    /// for it.
     turns: [u64; 3],
     named: BTreeMap<&'static str, u64>,
     pub(crate) calls: super::calls::Calls,
@@ -244,7 +245,11 @@ impl Coverage {
         self.words[kind][role] += 1;
     }
 
-    pub(crate) fn count_role(&mut self, from: diskeyval_core::RaftRole, to: diskeyval_core::RaftRole) {
+    pub(crate) fn count_role(
+        &mut self,
+        from: diskeyval_core::RaftRole,
+        to: diskeyval_core::RaftRole,
+    ) {
         self.roles[from as usize][to as usize] += 1;
     }
 
@@ -295,9 +300,9 @@ impl Coverage {
             Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. }))) => {
                 "answer: write, refused at the quota"
             }
-            Answer::Written(Err(Error::Refused(Refusal::Overloaded { limit: "proposalTimeoutMs" }))) => {
-                "answer: write, refused because the queue takes too long"
-            }
+            Answer::Written(Err(Error::Refused(Refusal::Overloaded {
+                limit: "proposalTimeoutMs",
+            }))) => "answer: write, refused because the queue takes too long",
             Answer::Written(Err(Error::Refused(_))) => "answer: write, refused",
             Answer::Written(Err(Error::Unknown(_))) => "answer: write, unknown",
             Answer::Batched(Ok(result)) if result.applied => "answer: batch, applied",
@@ -386,16 +391,16 @@ impl Coverage {
     }
 }
 
-/// Changes of role between two turns, as indices into [`ROLES`], that cannot happen or are too rare to be
-/// required.
+/// Changes of role between two turns, as indices into [`ROLES`], that cannot happen or are too rare
+/// to be required.
 const IMPOSSIBLE_TURNS: &[(usize, usize)] = &[
     // A leader was a candidate before, since its own vote has to be durable first.
     (0, 3),
     (1, 3),
     // A repeated pre-vote shows no change of role.
     (1, 1),
-    // A single node that is paused while its vote is being written starts the next election at once. About
-    // one seed in a thousand shows this.
+    // A single node that is paused while its vote is being written starts the next election at
+    // once. About one seed in a thousand shows this.
     (2, 2),
     // A leader that steps down becomes a follower first, and waits for an election timeout.
     (3, 1),
@@ -404,24 +409,27 @@ const IMPOSSIBLE_TURNS: &[(usize, usize)] = &[
 
 /// Messages that do not reach a node in that role, or so rarely that they are not required.
 const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
-    // A leader vouches only while both followers answer, so its term rarely ends while the message is on its way.
+    // A leader vouches only while both followers answer, so its term rarely ends while the message
+    // is on its way.
     ("stored", "pre-candidate"),
     ("stored", "candidate"),
     ("stored", "leader"),
     // A term has only one leader, and a deposed leader has no transfer in progress.
     ("timeout-now", "leader"),
-    // This message makes the receiver a candidate. It can already be one at that moment, but that is rare.
+    // This message makes the receiver a candidate. It can already be one at that moment, but that
+    // is rare.
     ("timeout-now", "candidate"),
     ("timeout-now", "pre-candidate"),
     // This answers a leader, which would have to become a candidate within one network latency.
     ("conflict", "candidate"),
-    // This is sent by a leader. The receiver would have to become a candidate within one network latency of a
-    // message that is itself rare.
+    // This is sent by a leader. The receiver would have to become a candidate within one network
+    // latency of a message that is itself rare.
     ("snapshot", "candidate"),
-    // The message would have to wait in a connection until its receiver has caught up from another leader,
-    // and leads itself.
+    // The message would have to wait in a connection until its receiver has caught up from another
+    // leader, and leads itself.
     ("snapshot", "leader"),
-    // The receiver would have to lose its leadership and become a candidate within one network latency.
+    // The receiver would have to lose its leadership and become a candidate within one network
+    // latency.
     ("transfer", "candidate"),
     // This answers a write. The node that asked would have to stand for election meanwhile.
     ("too-new", "pre-candidate"),
@@ -451,14 +459,16 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     // A disk stays full for a long time, but a node is a candidate only for one round trip.
     ("room", "pre-candidate"),
     ("room", "candidate"),
-    // The former leader would have to become a candidate while a session request is on its way to it.
+    // The former leader would have to become a candidate while a session request is on its way to
+    // it.
     ("open-session", "candidate"),
     // No node sends this.
     ("no-successor", "follower"),
     ("no-successor", "pre-candidate"),
     ("no-successor", "candidate"),
     ("no-successor", "leader"),
-    // A replica announces its end once on each link, and a node is a candidate only for one round trip.
+    // A replica announces its end once on each link, and a node is a candidate only for one round
+    // trip.
     ("ending", "candidate"),
     // A damaged node has no role in elections, and a node with a role accepts none of these.
     ("offer", "pre-candidate"),

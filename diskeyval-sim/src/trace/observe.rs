@@ -1,5 +1,5 @@
-//! The interface of checkers. They see every turn of every node, what its disk recovered, and all client
-//! requests.
+//! The interface of checkers. They see every turn of every node, what its disk recovered, and all
+//! client requests.
 //!
 //! Checkers are outside the nodes, so a crash hides nothing from them.
 
@@ -7,8 +7,8 @@ use core::fmt;
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, NodeId, Read, Request, Ticket,
-    Versioned,
+    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, NodeId, Read, Request,
+    Ticket, Versioned,
 };
 
 pub use diskeyval_proto::Record;
@@ -28,8 +28,8 @@ pub struct Turn<'w> {
     pub engine: &'w Engine,
     /// Its state after the turn.
     pub vitals: Vitals,
-    /// The records that the node writes, in order. The messages of the same turn may refer to them. They are
-    /// on their way to the disk, in a format that checkers need not know.
+    /// The records that the node writes, in order. The messages of the same turn may refer to them.
+    /// They are on their way to the disk, in a format that checkers need not know.
     pub records: &'w [Record],
     /// The number of the last record that it has written in this process run; 0 for none.
     pub recorded: u64,
@@ -83,8 +83,8 @@ impl fmt::Display for Violation {
     }
 }
 
-/// What is wrong with a disk. Of all faults, this is the only one that checkers are told about, since they
-/// need it to judge what a node reports about its disk.
+/// What is wrong with a disk. Of all faults, this is the only one that checkers are told about,
+/// since they need it to judge what a node reports about its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
     /// An operation has failed, or a read has returned too few bytes.
@@ -97,9 +97,16 @@ pub enum Wrong {
 
 /// Observes a run and reports violations.
 pub trait Checker {
-    /// In a run with discovery, a node is added with the next number, and has not started yet. Nodes with different numbers of their
-    /// `cluster` must never be in one: they are of different environments, or all replicas have lost their state in between.
-    fn added(&mut self, at: Time, node: usize, id: &NodeId, cluster: usize) -> Result<(), Violation> {
+    /// In a run with discovery, a node is added with the next number, and has not started yet.
+    /// Nodes with different numbers of their `cluster` must never be in one: they are of different
+    /// environments, or all replicas have lost their state in between.
+    fn added(
+        &mut self,
+        at: Time,
+        node: usize,
+        id: &NodeId,
+        cluster: usize,
+    ) -> Result<(), Violation> {
         let _ = (at, node, id, cluster);
         Ok(())
     }
@@ -110,10 +117,10 @@ pub trait Checker {
         Ok(())
     }
 
-    /// A node has opened: it has recovered its state from the disk, and takes part from now on. `kept` is its
-    /// incarnation, its term and vote, the end of its snapshot if it has one, and the entries after that; all
-    /// of it is durable. The first turn after opening follows. A node that crashes or halts before that has
-    /// recovered nothing.
+    /// A node has opened: it has recovered its state from the disk, and takes part from now on.
+    /// `kept` is its incarnation, its term and vote, the end of its snapshot if it has one, and the
+    /// entries after that; all of it is durable. The first turn after opening follows. A node that
+    /// crashes or halts before that has recovered nothing.
     fn started(&mut self, at: Time, node: usize, kept: &[Record]) -> Result<(), Violation> {
         let _ = (at, node, kept);
         Ok(())
@@ -125,7 +132,11 @@ pub trait Checker {
 
     /// A transaction of a program has succeeded, in a run with one cluster.
     #[doc(hidden)]
-    fn transaction_ended(&mut self, _who: &str, _: &super::sighting::Sighting) -> Result<(), Violation> {
+    fn transaction_ended(
+        &mut self,
+        _who: &str,
+        _: &super::sighting::Sighting,
+    ) -> Result<(), Violation> {
         Ok(())
     }
 
@@ -141,8 +152,8 @@ pub trait Checker {
         Ok(())
     }
 
-    /// A node has crashed or halted. Durable data survives; what was being written may or may not. With
-    /// `wiped`, the whole disk is lost.
+    /// A node has crashed or halted. Durable data survives; what was being written may or may not.
+    /// With `wiped`, the whole disk is lost.
     fn crashed(&mut self, at: Time, node: usize, wiped: bool) -> Result<(), Violation> {
         let _ = (at, node, wiped);
         Ok(())
@@ -154,8 +165,8 @@ pub trait Checker {
         Ok(())
     }
 
-    /// The directory of a node that is down was turned into that of a new cluster, because the quorum is lost
-    /// for good. A running node gets a request instead.
+    /// The directory of a node that is down was turned into that of a new cluster, because the
+    /// quorum is lost for good. A running node gets a request instead.
     fn recovered(&mut self, at: Time, node: usize) -> Result<(), Violation> {
         let _ = (at, node);
         Ok(())
@@ -167,8 +178,15 @@ pub trait Checker {
         Ok(())
     }
 
-    /// A client sends a request to a node. If the node crashes before it answers, the outcome stays unknown.
-    fn asked(&mut self, at: Time, node: usize, ticket: Ticket, request: &Request) -> Result<(), Violation> {
+    /// A client sends a request to a node. If the node crashes before it answers, the outcome stays
+    /// unknown.
+    fn asked(
+        &mut self,
+        at: Time,
+        node: usize,
+        ticket: Ticket,
+        request: &Request,
+    ) -> Result<(), Violation> {
         let _ = (at, node, ticket, request);
         Ok(())
     }
@@ -185,8 +203,8 @@ pub trait Checker {
         Ok(())
     }
 
-    /// A thread of the program has read a key between two turns of its node. Neither [`asked`](Checker::asked) nor a turn reports
-    /// such a read.
+    /// A thread of the program has read a key between two turns of its node. Neither
+    /// [`asked`](Checker::asked) nor a turn reports such a read.
     fn read_between_turns(
         &mut self,
         at: Time,
@@ -223,7 +241,8 @@ pub trait Checker {
         Ok(())
     }
 
-    /// A node sends such a client its welcome. It may be in another cluster by the time that arrives.
+    /// A node sends such a client its welcome. It may be in another cluster by the time that
+    /// arrives.
     fn client_welcomed(&mut self, at: Time, node: usize, client: u64) -> Result<(), Violation> {
         let _ = (at, node, client);
         Ok(())
@@ -241,7 +260,8 @@ pub trait Checker {
         Ok(())
     }
 
-    /// The run is over. `alive` are the nodes that were undisturbed in the end, and so have everything.
+    /// The run is over. `alive` are the nodes that were undisturbed in the end, and so have
+    /// everything.
     fn finished(&mut self, at: Time, alive: &[(usize, &Engine)]) -> Result<(), Violation> {
         let _ = (at, alive);
         Ok(())

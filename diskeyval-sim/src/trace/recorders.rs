@@ -20,8 +20,15 @@ struct OfRun {
 }
 
 impl Recorders {
-    pub(crate) fn start(&mut self, node: usize, settings: &Settings, seed: &Seed, last: (Time, Instant)) {
-        let flight = FlightRecorder::new(settings, seed, last.1).expect("simulated nodes have the default");
+    pub(crate) fn start(
+        &mut self,
+        node: usize,
+        settings: &Settings,
+        seed: &Seed,
+        last: (Time, Instant),
+    ) {
+        let flight =
+            FlightRecorder::new(settings, seed, last.1).expect("simulated nodes have the default");
         let (full, file) = FullRecorder::new(settings, seed);
         self.0.push(OfRun { node, flight, full, file, last });
     }

@@ -1,5 +1,5 @@
-//! What the function of a transaction has seen and changed. A program reports it, and the model of the store
-//! checks it.
+//! What the function of a transaction has seen and changed. A program reports it, and the model of
+//! the store checks it.
 
 use std::collections::BTreeMap;
 

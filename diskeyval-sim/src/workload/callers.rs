@@ -1,7 +1,8 @@
 //! The callers of the table of costs, and what they meet.
 //!
-//! Each node has a program, and a remote client that begins at that node. Each of these processes writes and reads in turn, holds a
-//! lock of its own, and watches. In the end, each node is asked for the updates since a revision from before the event, as `undo` does.
+//! Each node has a program, and a remote client that begins at that node. Each of these processes
+//! writes and reads in turn, holds a lock of its own, and watches. In the end, each node is asked
+//! for the updates since a revision from before the event, as `undo` does.
 
 use core::time::Duration;
 use std::cell::Cell;
@@ -33,8 +34,8 @@ const ADD_CLIENTS: u64 = 1;
 const BEGIN: u64 = 2;
 const LOOK: u64 = 3;
 
-/// What the callers of a run have met. The arrays have the programs at the nodes that a fault has hit, the other programs, and the
-/// remote clients.
+/// What the callers of a run have met. The arrays have the programs at the nodes that a fault has
+/// hit, the other programs, and the remote clients.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Costs {
     pub(crate) calls: [Calls; 3],
@@ -135,7 +136,8 @@ impl Callers {
         for node in 0..hands.nodes() {
             let Some(engine) = hands.machines.engine(node) else { continue };
             let installed = engine.metrics().snapshots_installed;
-            self.has_snapshot |= installed > *self.snapshots_before.entry(node).or_insert(installed);
+            self.has_snapshot |=
+                installed > *self.snapshots_before.entry(node).or_insert(installed);
         }
         hands.wake_in(PAUSE, LOOK);
     }
@@ -145,7 +147,8 @@ fn client_of(node: usize) -> u64 {
     REPLICA_CLIENTS.start + node as u64
 }
 
-/// Writes and reads in turn, with the default timeout. A process that has just started first waits until it is served.
+/// Writes and reads in turn, with the default timeout. A process that has just started first waits
+/// until it is served.
 async fn call(handle: Handle, key: String, record: Rc<Record>) {
     while handle.get(key.clone()).await.is_err() {
         handle.sleep(PAUSE).await;
@@ -255,7 +258,9 @@ impl Program for Callers {
 
     fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: u64) {
         let place = Place::Node(node);
-        if let Some(record) = self.record_of(place).filter(|_| hands.conditions.signalled.contains(&place)) {
+        if let Some(record) =
+            self.record_of(place).filter(|_| hands.conditions.signalled.contains(&place))
+        {
             record.is_ending.set(true);
         }
         self.processes.is_due(hands, place);
@@ -277,7 +282,12 @@ impl Program for Callers {
             if let (Some(record), Some(process), Some(position)) =
                 (self.record_of(place), self.processes.get(place), self.old_position.get())
             {
-                process.spawn(check_history(process.handle.clone(), position, record, running.clone()));
+                process.spawn(check_history(
+                    process.handle.clone(),
+                    position,
+                    record,
+                    running.clone(),
+                ));
             }
         }
         self.processes.schedule_woken(hands);
@@ -288,7 +298,8 @@ impl Program for Callers {
     }
 
     fn done(&self) -> bool {
-        let are_checked = self.history_checks.as_ref().is_some_and(|running| Rc::strong_count(running) == 1);
+        let are_checked =
+            self.history_checks.as_ref().is_some_and(|running| Rc::strong_count(running) == 1);
         are_checked && self.old_position.get().is_some()
     }
 

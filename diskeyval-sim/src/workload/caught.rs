@@ -30,7 +30,8 @@ pub(crate) fn catch<T>(call: impl FnOnce() -> T) -> Result<T, String> {
     result.map_err(|_| message)
 }
 
-/// Returns the message of a panic that something else has caught during the call, as tokio does for its tasks.
+/// Returns the message of a panic that something else has caught during the call, as tokio does for
+/// its tasks.
 pub(crate) fn swallowed() -> Option<String> {
     SAID.with_borrow(|said| (!said.is_empty()).then(|| said.clone()))
 }

@@ -1,4 +1,5 @@
-//! The standard clients: they send the requests of the plan, with unique values, and record the answers.
+//! The standard clients: they send the requests of the plan, with unique values, and record the
+//! answers.
 
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -7,8 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use diskeyval_checker::history::{self, Action, Operation, Record};
 use diskeyval_core::{
-    Answer, Batch, Change, Command, Error, Event, Expect, KeyRange, LeaseId, Op, Outcome, Position, Read,
-    Request, Scan, Ticket, Versioned, Watched,
+    Answer, Batch, Change, Command, Error, Event, Expect, KeyRange, LeaseId, Op, Outcome, Position,
+    Read, Request, Scan, Ticket, Versioned, Watched,
 };
 
 use crate::schedule::plan::{self, Ask, BATCHED_KEYS};
@@ -66,7 +67,10 @@ fn key(key: u64) -> Bytes {
 fn with_key_of_batches(ask: &Ask) -> Ask {
     let is_batch = matches!(
         ask.request,
-        plan::Request::Batch | plan::Request::Append | plan::Request::Add | plan::Request::SetExpiring
+        plan::Request::Batch
+            | plan::Request::Append
+            | plan::Request::Add
+            | plan::Request::SetExpiring
     );
     let key = if is_batch && ask.key < BATCHED_KEYS { ask.key + BATCHED_KEYS } else { ask.key };
     Ask { key, ..*ask }
@@ -85,7 +89,8 @@ fn counter(key: u64) -> Bytes {
 /// What decides their later requests. The rest only records the run.
 impl Hash for Clients {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.values, &self.seen, &self.positions, &self.pending, &self.leases, &self.scans).hash(state);
+        (self.values, &self.seen, &self.positions, &self.pending, &self.leases, &self.scans)
+            .hash(state);
     }
 }
 
@@ -101,7 +106,8 @@ impl Clients {
         value.into()
     }
 
-    /// Returns a batch with a key and its neighbours. One client in two expects what it has last seen.
+    /// Returns a batch with a key and its neighbours. One client in two expects what it has last
+    /// seen.
     fn batch(&mut self, ask: &Ask) -> Batch {
         let next = |steps: u64| BATCHED_KEYS + (ask.key + steps) % 3;
         let expect = |this: &Clients, key: u64| match this.seen.get(&(ask.client, key)) {
@@ -110,12 +116,15 @@ impl Clients {
             None => Expect::Absent,
         };
         let set = Op::set(key(ask.key), self.value(0));
-        let set = if self.values.is_multiple_of(3) { set.only_if(expect(self, ask.key)) } else { set };
+        let set =
+            if self.values.is_multiple_of(3) { set.only_if(expect(self, ask.key)) } else { set };
         let other = Op::set(key(next(1)), self.value(0));
         let ops = match self.values % 5 {
             0 => vec![set, other],
             1 => vec![set, Op::delete(key(next(1))), Op::add(counter(0), 1), other],
-            2 => vec![Op::check(key(next(2)), expect(self, next(2))), set, Op::delete(key(next(2)))],
+            2 => {
+                vec![Op::check(key(next(2)), expect(self, next(2))), set, Op::delete(key(next(2)))]
+            }
             3 => vec![set, Op::add(counter(1), -1).within(-5..=5), other.only_if_exists()],
             _ => vec![Op::add(counter(0), 2), set, Op::add(key(ask.key), 1)],
         };
@@ -192,7 +201,9 @@ impl Clients {
     }
 
     fn record(&mut self, pending: &Pending, returned: Option<u64>, answer: Option<&Answer>) {
-        let Some(history) = self.history.as_mut().filter(|_| pending.key < BATCHED_KEYS) else { return };
+        let Some(history) = self.history.as_mut().filter(|_| pending.key < BATCHED_KEYS) else {
+            return;
+        };
         let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).into_owned();
         let write = |ok: fn(&Outcome) -> bool| match answer {
             Some(Answer::Written(Ok(outcome))) => history::Outcome::Ok(ok(outcome)),
@@ -287,7 +298,8 @@ impl Clients {
 }
 
 impl Clients {
-    /// Sends a request of a client outside the cluster. Its leases are its own, as if it were a node.
+    /// Sends a request of a client outside the cluster. Its leases are its own, as if it were a
+    /// node.
     fn planned_outside(&mut self, hands: &mut Hands<'_, '_>, ask: &Ask) {
         let node = holder(ask.client);
         let key = if ask.key < BATCHED_KEYS { ask.key + BATCHED_KEYS } else { ask.key };
@@ -308,7 +320,8 @@ impl Clients {
             return self.scans.entry(client).or_default().push_back(next);
         }
         let request = Request::Scan { scan: Box::new(next), read: Read::Linearizable };
-        let ask = Ask { client, node, key: plan::PAGES, request: plan::Request::Scan, budget: BUDGET };
+        let ask =
+            Ask { client, node, key: plan::PAGES, request: plan::Request::Scan, budget: BUDGET };
         let ticket = match client >= plan::OUTSIDE {
             true => hands.ask_client(client, request.clone(), BUDGET),
             false => hands.ask(client, node, request.clone(), BUDGET),
@@ -327,17 +340,21 @@ impl Clients {
     }
 }
 
-/// Returns the number under which a client outside the cluster has its leases and requests, as if it were a node.
+/// Returns the number under which a client outside the cluster has its leases and requests, as if
+/// it were a node.
 fn holder(client: u64) -> usize {
     usize::try_from(client).unwrap_or(usize::MAX)
 }
 
-/// Returns the same request, with a batch instead of a command. A client outside the cluster sends no others.
+/// Returns the same request, with a batch instead of a command. A client outside the cluster sends
+/// no others.
 fn as_batch(request: Request) -> Request {
     let op = match request {
         Request::Write(Command::Set { key, value }) => Op::set(key, value),
         Request::Write(Command::Delete { key }) => Op::delete(key),
-        Request::Write(Command::CompareAndSet { key, expect, value }) => Op::set(key, value).only_if(expect),
+        Request::Write(Command::CompareAndSet { key, expect, value }) => {
+            Op::set(key, value).only_if(expect)
+        }
         other => return other,
     };
     Request::Batch(op.into())
@@ -354,7 +371,8 @@ impl Program for Clients {
         }
         // A client whose node is down asks another.
         let nodes = hands.nodes();
-        let Some(node) = (0..nodes).map(|n| (ask.node + n) % nodes).find(|node| hands.is_up(*node)) else {
+        let Some(node) = (0..nodes).map(|n| (ask.node + n) % nodes).find(|node| hands.is_up(*node))
+        else {
             return;
         };
         let ask = &Ask { node, ..with_key_of_batches(ask) };
@@ -373,8 +391,10 @@ impl Program for Clients {
 
     fn answered(&mut self, hands: &mut Hands<'_, '_>, _: usize, ticket: Ticket, answer: &Answer) {
         let Some(pending) = self.pending.remove(&ticket) else { return };
-        if matches!(answer, Answer::Written(Err(Error::Unknown(_))) | Answer::Batched(Err(Error::Unknown(_))))
-        {
+        if matches!(
+            answer,
+            Answer::Written(Err(Error::Unknown(_))) | Answer::Batched(Err(Error::Unknown(_)))
+        ) {
             self.unknown += 1;
         }
         self.record(&pending, Some(hands.now.0), Some(answer));
@@ -443,13 +463,19 @@ impl Program for Clients {
 // Formats bytes for the trace.
 
 fn text(bytes: &[u8]) -> String {
-    if bytes.len() > 60 { format!("<{} bytes>", bytes.len()) } else { diskeyval_proto::text::escape(bytes) }
+    if bytes.len() > 60 {
+        format!("<{} bytes>", bytes.len())
+    } else {
+        diskeyval_proto::text::escape(bytes)
+    }
 }
 
 /// Describes a request.
 pub(crate) fn describe(request: &Request) -> String {
     match request {
-        Request::Write(Command::Set { key, value }) => format!("set {} = {}", text(key), text(value)),
+        Request::Write(Command::Set { key, value }) => {
+            format!("set {} = {}", text(key), text(value))
+        }
         Request::Write(Command::Delete { key }) => format!("delete {}", text(key)),
         Request::Write(Command::CompareAndSet { key, expect, value }) => {
             let expect = match expect {
@@ -463,10 +489,17 @@ pub(crate) fn describe(request: &Request) -> String {
         Request::Lease { handle, ttl } => format!("lease {handle} for {ttl:?}"),
         Request::EndLease { handle } => format!("end lease {handle}"),
         Request::Lock(entry) => {
-            format!("enter {} with lease {} for {:?}", entry.queue.escape_ascii(), entry.handle, entry.ttl)
+            format!(
+                "enter {} with lease {} for {:?}",
+                entry.queue.escape_ascii(),
+                entry.handle,
+                entry.ttl
+            )
         }
         Request::SpareLeases(handles) => format!("end all leases but {handles:?}"),
-        Request::Unlock(handle, key, _) => format!("leave {} and end lease {handle}", key.escape_ascii()),
+        Request::Unlock(handle, key, _) => {
+            format!("leave {} and end lease {handle}", key.escape_ascii())
+        }
         Request::Get { key, read: Read::Lease } => format!("get {} by lease", text(key)),
         Request::Get { key, read: Read::Local } => format!("get {} locally", text(key)),
         Request::Get { key, .. } => format!("get {}", text(key)),
@@ -479,7 +512,9 @@ pub(crate) fn describe(request: &Request) -> String {
             format!("page up to {}", scan.range().end().map_or("the end".into(), |end| text(end)))
         }
         Request::Backup { .. } => "backup".into(),
-        Request::Watch { range, after, .. } => format!("watch {} after {after}", text(range.start())),
+        Request::Watch { range, after, .. } => {
+            format!("watch {} after {after}", text(range.start()))
+        }
         Request::Status => "status".into(),
         Request::RenewLinks => "replace connections".into(),
         other => format!("{other:?}"),
@@ -495,17 +530,23 @@ pub(crate) fn tell(answer: &Answer) -> String {
         Answer::Written(Ok(Outcome::Deleted { revision, found })) => {
             format!("ok, revision {revision}, found: {found}")
         }
-        Answer::Written(Ok(Outcome::Mismatch { actual, .. })) => format!("no match, revision {actual}"),
-        Answer::Batched(Ok(result)) => format!("revision {}: {:?}", result.revision, result.results),
+        Answer::Written(Ok(Outcome::Mismatch { actual, .. })) => {
+            format!("no match, revision {actual}")
+        }
+        Answer::Batched(Ok(result)) => {
+            format!("revision {}: {:?}", result.revision, result.results)
+        }
         Answer::Batched(Err(error)) => error.to_string(),
         Answer::Leased(Ok(lease)) => format!("lease {lease}"),
         Answer::LeaseEnded(Ok(())) => "the lease has ended".into(),
         Answer::Leased(Err(error)) | Answer::LeaseEnded(Err(error)) => error.to_string(),
-        Answer::Read(Ok(Some(found))) => format!("{} of revision {}", text(&found.value), found.revision),
-        Answer::Read(Ok(None)) => "absent".into(),
-        Answer::Written(Err(error)) | Answer::Read(Err(error)) | Answer::Transferred(Err(error)) => {
-            error.to_string()
+        Answer::Read(Ok(Some(found))) => {
+            format!("{} of revision {}", text(&found.value), found.revision)
         }
+        Answer::Read(Ok(None)) => "absent".into(),
+        Answer::Written(Err(error))
+        | Answer::Read(Err(error))
+        | Answer::Transferred(Err(error)) => error.to_string(),
         Answer::Transferred(Ok(())) => "leadership transferred".into(),
         Answer::Watched(Ok(Watched::Updates { updates, position })) => {
             format!("{} updates up to {position}", updates.len())
@@ -514,7 +555,9 @@ pub(crate) fn tell(answer: &Answer) -> String {
         Answer::LeasesSpared(are_contested) => {
             if *are_contested { "spared" } else { "spared, uncontested" }.into()
         }
-        Answer::LookedUp(Ok(found)) => format!("{} keys at revision {}", found.keys.len(), found.revision),
+        Answer::LookedUp(Ok(found)) => {
+            format!("{} keys at revision {}", found.keys.len(), found.revision)
+        }
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => {
             format!("{} keys of a page at revision {}", page.pairs.len(), page.revision)
@@ -526,7 +569,9 @@ pub(crate) fn tell(answer: &Answer) -> String {
         | Answer::Backup(Err(error)) => error.to_string(),
         Answer::Backup(Ok(backup)) => format!("a backup of revision {}", backup.revision()),
         Answer::Stopped => "stopped".into(),
-        Answer::Initialized(Ok(is_new)) => if *is_new { "a new cluster" } else { "a cluster exists" }.into(),
+        Answer::Initialized(Ok(is_new)) => {
+            if *is_new { "a new cluster" } else { "a cluster exists" }.into()
+        }
         Answer::Initialized(Err(error)) => error.to_string(),
         _ => "…".into(),
     }
@@ -546,12 +591,16 @@ pub(crate) fn tell_event(event: &Event) -> Option<String> {
         Event::LinkUp { peer } => Some(format!("is connected to {peer}")),
         Event::LinkDown { peer, why } => Some(format!("has lost the connection to {peer}: {why}")),
         Event::Unreachable { peer, why } => Some(format!("cannot connect to {peer}: {why}")),
-        Event::DiskFull { node, is_full: true } => Some(format!("learns that the disk of {node} is full")),
+        Event::DiskFull { node, is_full: true } => {
+            Some(format!("learns that the disk of {node} is full"))
+        }
         Event::DiskFull { node, is_full: false } => {
             Some(format!("learns that the disk of {node} has space again"))
         }
         Event::PeerDamaged { peer } => Some(format!("learns that {peer} has a corrupted file")),
-        Event::BegunAnew { set_aside, .. } => Some(format!("resets, with {set_aside} quarantined files")),
+        Event::BegunAnew { set_aside, .. } => {
+            Some(format!("resets, with {set_aside} quarantined files"))
+        }
         Event::Removed => Some("learns that it was removed".into()),
         Event::Admitted => Some("is admitted".into()),
         Event::NotAdmitted { why } => Some(format!("is not admitted: {why}")),

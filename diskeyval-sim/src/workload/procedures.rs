@@ -1,7 +1,8 @@
-//! Programs that use locks, updates, watches and Redis clients at every node and remote client, and their rules.
+//! Programs that use locks, updates, watches and Redis clients at every node and remote client, and
+//! their rules.
 //!
-//! They are the functions that an adapter offers, on simulated time. Seeds from [`FIRST`] on have them instead of the standard
-//! clients.
+//! They are the functions that an adapter offers, on simulated time. Seeds from [`FIRST`] on have
+//! them instead of the standard clients.
 
 mod dropping;
 mod programs;
@@ -85,12 +86,18 @@ impl Book {
 
     /// Returns the programs that still have to complete rounds.
     fn behind(&self) -> impl Iterator<Item = &'static str> {
-        let all =
-            programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).chain(redis::ALL).copied();
-        let all: Vec<&str> = if self.ranges_after.is_some() { ranges::ALL.to_vec() } else { all.collect() };
+        let all = programs::ALL
+            .iter()
+            .chain(ready_parts::ALL)
+            .chain(dropping::ALL)
+            .chain(redis::ALL)
+            .copied();
+        let all: Vec<&str> =
+            if self.ranges_after.is_some() { ranges::ALL.to_vec() } else { all.collect() };
         // Scripts need Lua.
-        let all =
-            all.into_iter().filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
+        let all = all
+            .into_iter()
+            .filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
         all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
     }
 
@@ -99,9 +106,14 @@ impl Book {
         if lock.lease().is_lost() {
             self.blame("H1", format!("{place} gets a lock that it has lost already"));
         }
-        // A process whose clock stood still may learn of its turn after its lease has ended. Its token is then rejected.
+        // A process whose clock stood still may learn of its turn after its lease has ended. Its
+        // token is then rejected.
         if lock.token() <= self.token && self.has_even_clocks {
-            let what = format!("{place} gets the lock with the token {} after {}", lock.token(), self.token);
+            let what = format!(
+                "{place} gets the lock with the token {} after {}",
+                lock.token(),
+                self.token
+            );
             self.blame("H2", what);
         }
         self.token = self.token.max(lock.token());
@@ -111,14 +123,20 @@ impl Book {
     /// A program has replaced a number by the next one.
     fn counted(&mut self, what: &'static str, number: u64) {
         if !self.counted.insert((what, number)) {
-            self.blame("H3", format!("two acknowledged changes by {what} have made the number {number}"));
+            self.blame(
+                "H3",
+                format!("two acknowledged changes by {what} have made the number {number}"),
+            );
         }
         self.complete(what);
     }
 
     /// Returns the highest number that an acknowledged change has made.
     fn highest(&self, what: &'static str) -> u64 {
-        self.counted.range((what, 0)..=(what, u64::MAX)).next_back().map_or(0, |(_, number)| *number)
+        self.counted
+            .range((what, 0)..=(what, u64::MAX))
+            .next_back()
+            .map_or(0, |(_, number)| *number)
     }
 
     /// A copy has all keys up to a revision.
@@ -128,7 +146,8 @@ impl Book {
             let found = copy.get(&programs::copied_key(*key));
             if last > found {
                 let what = format!(
-                    "the copy of {place} at revision {revision} has {key} of revision {found:?}, and {last:?} was acknowledged"
+                    "the copy of {place} at revision {revision} has {key} of revision {found:?}, \
+                     and {last:?} was acknowledged"
                 );
                 return self.blame("H4", what);
             }
@@ -145,9 +164,15 @@ impl Procedures {
             ..Book::default()
         };
         let clients = Plan::outside_clients(&plan.deeds);
-        let has_observers = Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Observers);
+        let has_observers =
+            Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Observers);
         let first_node = if has_observers { MAX_MEMBERS } else { 0 };
-        Procedures { processes: Processes::default(), clients, first_node, book: Rc::new(RefCell::new(book)) }
+        Procedures {
+            processes: Processes::default(),
+            clients,
+            first_node,
+            book: Rc::new(RefCell::new(book)),
+        }
     }
 
     fn run(&mut self, hands: &mut Hands<'_, '_>, place: Place) {

@@ -1,8 +1,9 @@
 //! What runs on top of the store in a simulation: the standard clients, or your own program.
 //!
-//! A [`Program`] is the logic that would run beside the store in every process. One value contains the logic
-//! of all nodes. The simulator calls it when something happens, and it acts through its [`Hands`]. Keep the
-//! memory of the processes in a map by node, and clear a node's part when that node goes down:
+//! A [`Program`] is the logic that would run beside the store in every process. One value contains
+//! the logic of all nodes. The simulator calls it when something happens, and it acts through its
+//! [`Hands`]. Keep the memory of the processes in a map by node, and clear a node's part when that
+//! node goes down:
 //!
 //! ```
 //! use std::collections::BTreeMap;
@@ -28,14 +29,16 @@
 //! }
 //! ```
 //!
-//! State outside the cluster (mails that were sent, for example) is kept beside that map, and survives.
+//! State outside the cluster (mails that were sent, for example) is kept beside that map, and
+//! survives.
 
 use core::panic::RefUnwindSafe;
 use core::time::Duration;
 
 use bytes::Bytes;
 pub use diskeyval_core::{
-    Answer, Change, Command, Doubt, Error, Event, Expect, Outcome, Read, Refusal, Request, Ticket, Versioned,
+    Answer, Change, Command, Doubt, Error, Event, Expect, Outcome, Read, Refusal, Request, Ticket,
+    Versioned,
 };
 use diskeyval_core::{Engine, Instant};
 use diskeyval_host::simulation::Context;
@@ -47,8 +50,8 @@ use crate::workload::tasks::{Conditions, Place, Sleeps};
 
 /// A program that uses the store, on all nodes at once, with its own state beside it.
 ///
-/// It must take time and randomness only from [`Hands`], and must not iterate over a `HashMap`. Then the same
-/// seed gives the same run. Every method has a default that does nothing.
+/// It must take time and randomness only from [`Hands`], and must not iterate over a `HashMap`.
+/// Then the same seed gives the same run. Every method has a default that does nothing.
 pub trait Program {
     /// The run begins. No node is up yet.
     fn begin(&mut self, hands: &mut Hands<'_, '_>) {
@@ -65,15 +68,21 @@ pub trait Program {
         let _ = (hands, node, tag);
     }
 
-    /// The plan contains a client request. The standard clients send it. Other programs have their own
-    /// requests, or use these as a workload that shrinks
+    /// The plan contains a client request. The standard clients send it. Other programs have their
+    /// own requests, or use these as a workload that shrinks
     /// ([`Builder::planned_asks`](crate::builder::Builder::planned_asks)).
     fn planned(&mut self, hands: &mut Hands<'_, '_>, ask: &Ask) {
         let _ = (hands, ask);
     }
 
     /// A node has answered. Each ticket gets one answer, unless the node goes down before.
-    fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, ticket: Ticket, answer: &Answer) {
+    fn answered(
+        &mut self,
+        hands: &mut Hands<'_, '_>,
+        node: usize,
+        ticket: Ticket,
+        answer: &Answer,
+    ) {
         let _ = (hands, node, ticket, answer);
     }
 
@@ -93,18 +102,26 @@ pub trait Program {
         let _ = (hands, client, number, valid_until);
     }
 
-    /// The process of a client outside the cluster has died. The outcome of its unanswered requests is unknown.
+    /// The process of a client outside the cluster has died. The outcome of its unanswered requests
+    /// is unknown.
     fn client_down(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
         let _ = (hands, client);
     }
 
-    /// A lease that was requested at a node is valid until this time by the clock of the node; `None` if it has ended. The number
-    /// is that of the request.
-    fn lease(&mut self, hands: &mut Hands<'_, '_>, node: usize, number: u64, valid_until: Option<Duration>) {
+    /// A lease that was requested at a node is valid until this time by the clock of the node;
+    /// `None` if it has ended. The number is that of the request.
+    fn lease(
+        &mut self,
+        hands: &mut Hands<'_, '_>,
+        node: usize,
+        number: u64,
+        valid_until: Option<Duration>,
+    ) {
         let _ = (hands, node, number, valid_until);
     }
 
-    /// A node reports an event. Changes of the store are reported if [`Program::listens`] returns `true`.
+    /// A node reports an event. Changes of the store are reported if [`Program::listens`] returns
+    /// `true`.
     fn event(&mut self, hands: &mut Hands<'_, '_>, node: usize, event: &Event) {
         let _ = (hands, node, event);
     }
@@ -119,12 +136,14 @@ pub trait Program {
         let _ = (hands, node);
     }
 
-    /// From now on, a majority of the nodes is undisturbed. (The others may be down or disconnected.)
+    /// From now on, a majority of the nodes is undisturbed. (The others may be down or
+    /// disconnected.)
     fn calm(&mut self, hands: &mut Hands<'_, '_>) {
         let _ = hands;
     }
 
-    /// The majority that is undisturbed has a leader, and each of its nodes has served a write and a read.
+    /// The majority that is undisturbed has a leader, and each of its nodes has served a write and
+    /// a read.
     fn recovered(&mut self, hands: &mut Hands<'_, '_>) {
         let _ = hands;
     }
@@ -143,19 +162,20 @@ pub trait Program {
     }
 
     /// Returns whether the program is done. In the recovery phase, the run waits for that for its
-    /// [patience](crate::builder::Builder::patience), and then fails with the rule `P1`. After that, no timer fires and no requests can be sent.
-    /// Earlier requests are still answered.
+    /// [patience](crate::builder::Builder::patience), and then fails with the rule `P1`. After
+    /// that, no timer fires and no requests can be sent. Earlier requests are still answered.
     fn done(&self) -> bool {
         true
     }
 
-    /// Says what the program waits for, if it is not [`done`](Program::done) in time: "a reply of the mailer", for example.
+    /// Says what the program waits for, if it is not [`done`](Program::done) in time: "a reply of
+    /// the mailer", for example.
     fn waits_for(&self) -> Option<String> {
         None
     }
 
-    /// The run is over, and all nodes have the same state: checks what must hold in the end. (Not called if
-    /// the cluster could not continue: some plans destroy the disks of a majority.)
+    /// The run is over, and all nodes have the same state: checks what must hold in the end. (Not
+    /// called if the cluster could not continue: some plans destroy the disks of a majority.)
     ///
     /// # Errors
     /// The condition that does not hold.
@@ -163,7 +183,8 @@ pub trait Program {
         Ok(())
     }
 
-    /// Returns `true` if nodes may come and go, so that some seeds have [discovery](crate::builder::Builder::discovery) by default.
+    /// Returns `true` if nodes may come and go, so that some seeds have
+    /// [discovery](crate::builder::Builder::discovery) by default.
     fn works_with_discovery(&self) -> bool {
         false
     }
@@ -179,7 +200,8 @@ pub trait Program {
 ///
 /// Nodes are numbered from 0; traces call them `n1`, `n2`, ….
 pub struct Hands<'h, 'c> {
-    /// The simulated time. No process has access to it; use [`Hands::clock`] for what a process sees.
+    /// The simulated time. No process has access to it; use [`Hands::clock`] for what a process
+    /// sees.
     pub now: Time,
     pub(crate) machines: &'h (dyn Machines + Sync),
     /// Whether the events are recorded.
@@ -194,7 +216,8 @@ pub struct Hands<'h, 'c> {
     pub(crate) wishes: &'h mut Vec<Wish>,
 }
 
-// Released programs may rely on this. Through a shared reference, a program only reads the machines.
+// Released programs may rely on this. Through a shared reference, a program only reads the
+// machines.
 impl RefUnwindSafe for Hands<'_, '_> {}
 
 /// The processes of a run, as far as a program sees them.
@@ -297,8 +320,8 @@ pub(crate) const OWN_TICKETS: u64 = 1_000_000_000;
 /// The timeout of [`Hands::get`], [`Hands::set`] and similar methods.
 pub const BUDGET: Duration = plan::BUDGET;
 
-/// Requests. Each method returns the ticket that the answer will have, or `None` if the node is down. The
-/// answer comes in a later step, never during the call.
+/// Requests. Each method returns the ticket that the answer will have, or `None` if the node is
+/// down. The answer comes in a later step, never during the call.
 impl Hands<'_, '_> {
     /// Reads a key. The result reflects everything that was acknowledged before.
     pub fn get(&mut self, node: usize, key: impl AsRef<[u8]>) -> Option<Ticket> {
@@ -311,7 +334,12 @@ impl Hands<'_, '_> {
     }
 
     /// Sets a key, whatever value it had before.
-    pub fn set(&mut self, node: usize, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Option<Ticket> {
+    pub fn set(
+        &mut self,
+        node: usize,
+        key: impl AsRef<[u8]>,
+        value: impl AsRef<[u8]>,
+    ) -> Option<Ticket> {
         let command = Command::Set { key: bytes(key), value: bytes(value) };
         self.ask_plainly(node, Request::Write(command))
     }
@@ -336,7 +364,13 @@ impl Hands<'_, '_> {
     /// Sends any request to a node, in the name of a client (which only the trace shows).
     /// `budget` is the timeout: at most 6 seconds, or the run
     /// may report that the request was never answered.
-    pub fn ask(&mut self, client: u64, node: usize, request: Request, budget: Duration) -> Option<Ticket> {
+    pub fn ask(
+        &mut self,
+        client: u64,
+        node: usize,
+        request: Request,
+        budget: Duration,
+    ) -> Option<Ticket> {
         if !self.is_up(node) || self.at_rest {
             return None;
         }
@@ -346,7 +380,12 @@ impl Hands<'_, '_> {
     }
 
     /// Passes a request to a client outside the cluster.
-    pub(crate) fn ask_client(&mut self, client: u64, request: Request, budget: Duration) -> Option<Ticket> {
+    pub(crate) fn ask_client(
+        &mut self,
+        client: u64,
+        request: Request,
+        budget: Duration,
+    ) -> Option<Ticket> {
         if self.at_rest {
             return None;
         }
@@ -376,8 +415,8 @@ impl<'c> Hands<'_, 'c> {
         self.wishes.push(Wish::Wake { after, tag });
     }
 
-    /// Calls [`Program::wake_node`] after this time: a timer in the process of a node. It is lost if the
-    /// process ends, and late if the process is paused. Does nothing if the node is down.
+    /// Calls [`Program::wake_node`] after this time: a timer in the process of a node. It is lost
+    /// if the process ends, and late if the process is paused. Does nothing if the node is down.
     pub fn wake_node_in(&mut self, node: usize, after: Duration, tag: u64) {
         if self.is_up(node) {
             self.wishes.push(Wish::WakeNode { node, after, tag });
@@ -394,8 +433,8 @@ impl<'c> Hands<'_, 'c> {
         self.machines.nodes()
     }
 
-    /// Returns the leader of the highest term. No process can know that for certain; use it to choose a
-    /// target.
+    /// Returns the leader of the highest term. No process can know that for certain; use it to
+    /// choose a target.
     pub fn leader(&self) -> Option<usize> {
         let leads = |node| {
             let engine = self.machines.engine(node).filter(|engine| engine.is_leader())?;
@@ -405,13 +444,16 @@ impl<'c> Hands<'_, 'c> {
         leaders.max_by_key(|(term, _)| *term).map(|(_, node)| node)
     }
 
-    /// Returns what the clock of a node shows. It starts at any value, may be fast or slow, jump, or stop.
-    /// Zero if there is no such node.
+    /// Returns what the clock of a node shows. It starts at any value, may be fast or slow, jump,
+    /// or stop. Zero if there is no such node.
     pub fn clock(&self, node: usize) -> Duration {
-        self.machines.clock(node, self.now).map_or(Duration::ZERO, |clock| clock.since(Instant::ZERO))
+        self.machines
+            .clock(node, self.now)
+            .map_or(Duration::ZERO, |clock| clock.since(Instant::ZERO))
     }
 
-    /// Adds a line to the trace and the picture, as said by a node. The text is formatted only if it is used.
+    /// Adds a line to the trace and the picture, as said by a node. The text is formatted only if
+    /// it is used.
     pub fn say(&mut self, node: usize, text: impl FnOnce() -> String) {
         if self.told && node < self.nodes() {
             self.wishes.push(Wish::Say { node, text: text() });

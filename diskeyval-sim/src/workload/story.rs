@@ -1,4 +1,5 @@
-//! Tells what has happened before a failure, and what the processes held and waited for at that time.
+//! Tells what has happened before a failure, and what the processes held and waited for at that
+//! time.
 
 mod lines;
 mod locks;
@@ -44,7 +45,8 @@ fn lock_name(queue: &[u8]) -> String {
     format!("the lock `{}`", escape(name.strip_suffix(b"/").unwrap_or(name)))
 }
 
-/// Names a call in the words of the program. Returns `None` for what the library does in the background.
+/// Names a call in the words of the program. Returns `None` for what the library does in the
+/// background.
 fn call_name(request: &Request) -> Option<String> {
     Some(match request {
         Request::Write(_) | Request::Batch(_) => {
@@ -60,7 +62,9 @@ fn call_name(request: &Request) -> Option<String> {
             }
         }
         Request::Get { key, .. } if !is_lock_key(key) => format!("its read of `{}`", escape(key)),
-        Request::ViewWith { .. } | Request::Scan { .. } => "the read of a scan or transaction".into(),
+        Request::ViewWith { .. } | Request::Scan { .. } => {
+            "the read of a scan or transaction".into()
+        }
         Request::Watch { range, .. } if !range.start().starts_with(b"lock/") => {
             format!("a change of `{}`", escape(range.start()))
         }
@@ -73,16 +77,23 @@ fn call_name(request: &Request) -> Option<String> {
 /// Says that a call has returned an error, as a sentence without a subject.
 pub(crate) fn failed_call(request: &Request, error: &Error) -> String {
     let variant = match error {
-        Error::Refused(why) => format!("{why:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+        Error::Refused(why) => {
+            format!("{why:?}").chars().take_while(char::is_ascii_alphabetic).collect()
+        }
         Error::Unknown(_) => String::from("Unknown"),
     };
     format!("got `{variant}` for {}", call_name(request).as_deref().unwrap_or("a read"))
 }
 
 impl Story {
-    /// Adds the story to the description of a violation at this time. With `marks_causes`, shrinking has left only the faults that the
-    /// violation needs.
-    pub(crate) fn explain(mut self, mut violation: Violation, now: Time, marks_causes: bool) -> Violation {
+    /// Adds the story to the description of a violation at this time. With `marks_causes`,
+    /// shrinking has left only the faults that the violation needs.
+    pub(crate) fn explain(
+        mut self,
+        mut violation: Violation,
+        now: Time,
+        marks_causes: bool,
+    ) -> Violation {
         for (at, place, loss) in self.locks.expire(now) {
             self.losses.add(at, format!("{place} {loss}, and has not noticed yet"));
         }
@@ -106,7 +117,8 @@ impl Story {
             );
         }
         if marks_causes && lines.iter().any(|(.., is_cause)| *is_cause) {
-            *text += "\n  (*: a fault that shrinking has left, or an event of a key that the failure names)";
+            *text += "\n  (*: a fault that shrinking has left, or an event of a key that the \
+                      failure names)";
         }
         if left_out > 0 {
             *text += &format!("\n  ({left_out} lines in between are left out)");
@@ -142,27 +154,39 @@ impl Story {
     }
 
     fn died(&mut self, at: Time, place: Place, how: &str) {
-        let pending =
-            self.calls.extract_if(.., |_, (caller, _)| *caller == place).map(|(_, (_, request))| request);
+        let pending = self
+            .calls
+            .extract_if(.., |_, (caller, _)| *caller == place)
+            .map(|(_, (_, request))| request);
         let parts = [
-            self.last_writes.remove(&place).and_then(|write| Some(format!(", after {}", call_name(&write)?))),
+            self.last_writes
+                .remove(&place)
+                .and_then(|write| Some(format!(", after {}", call_name(&write)?))),
             pending
                 .filter(is_write)
                 .last()
                 .and_then(|write| Some(format!(", during {}", call_name(&write)?))),
             self.locks.died(at, place).map(|lock| format!(", with {lock}")),
         ];
-        self.deaths.add(at, format!("{place} {how}{}", String::from_iter(parts.into_iter().flatten())));
+        self.deaths
+            .add(at, format!("{place} {how}{}", String::from_iter(parts.into_iter().flatten())));
     }
 
     fn request(&mut self, at: Time, place: Place, ticket: Ticket, request: &Request) {
         match request {
             Request::Stop => return self.locks.stopped(place),
             _ if ticket.0 >= OWN_TICKETS => return,
-            Request::Lease { handle, ttl } => self.locks.asked(at, place, ticket, *handle, None, *ttl),
-            Request::Lock(entry) => {
-                self.locks.asked(at, place, ticket, entry.handle, Some(entry.queue.clone()), entry.ttl)
+            Request::Lease { handle, ttl } => {
+                self.locks.asked(at, place, ticket, *handle, None, *ttl)
             }
+            Request::Lock(entry) => self.locks.asked(
+                at,
+                place,
+                ticket,
+                entry.handle,
+                Some(entry.queue.clone()),
+                entry.ttl,
+            ),
             Request::EndLease { handle } | Request::Unlock(handle, ..) => {
                 self.lease_ended(at, place, *handle, true)
             }
@@ -181,13 +205,21 @@ impl Story {
                 _ = self.last_writes.insert(place, request)
             }
             (Request::Watch { .. }, Answer::Watched(Ok(diskeyval_core::Watched::Gap { .. }))) => {
-                call_name(&request)
-                    .into_iter()
-                    .for_each(|call| self.note(at, place, &format!("got a gap while it waited for {call}")));
+                call_name(&request).into_iter().for_each(|call| {
+                    self.note(at, place, &format!("got a gap while it waited for {call}"))
+                });
             }
-            (_, Answer::Written(Err(error)) | Answer::Batched(Err(error)) | Answer::Read(Err(error))) => {
-                let lines =
-                    if matches!(error, Error::Unknown(_)) { &mut self.outcomes } else { &mut self.refusals };
+            (
+                _,
+                Answer::Written(Err(error))
+                | Answer::Batched(Err(error))
+                | Answer::Read(Err(error)),
+            ) => {
+                let lines = if matches!(error, Error::Unknown(_)) {
+                    &mut self.outcomes
+                } else {
+                    &mut self.refusals
+                };
                 lines.add(at, format!("{place} {}", failed_call(&request, error)));
             }
             _ => {}
@@ -200,7 +232,13 @@ impl Story {
         }
     }
 
-    fn lease_reports(&mut self, at: Time, clock: Instant, place: Place, leases: &[(u64, Option<Instant>)]) {
+    fn lease_reports(
+        &mut self,
+        at: Time,
+        clock: Instant,
+        place: Place,
+        leases: &[(u64, Option<Instant>)],
+    ) {
         for (number, valid_until) in leases {
             match valid_until {
                 Some(until) => self.locks.renewed(at, place, *number, at + until.since(clock)),
@@ -217,12 +255,20 @@ impl Checker for Story {
 
     fn turn(&mut self, turn: &Turn<'_>) -> Result<(), Violation> {
         let place = Place::Node(turn.node);
-        turn.answers.iter().for_each(|(ticket, answer)| self.answer(turn.at, place, *ticket, answer));
+        turn.answers
+            .iter()
+            .for_each(|(ticket, answer)| self.answer(turn.at, place, *ticket, answer));
         self.lease_reports(turn.at, turn.clock, place, turn.leases);
         Ok(())
     }
 
-    fn asked(&mut self, at: Time, node: usize, ticket: Ticket, request: &Request) -> Result<(), Violation> {
+    fn asked(
+        &mut self,
+        at: Time,
+        node: usize,
+        ticket: Ticket,
+        request: &Request,
+    ) -> Result<(), Violation> {
         self.request(at, Place::Node(node), ticket, request);
         Ok(())
     }

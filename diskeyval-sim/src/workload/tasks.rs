@@ -83,8 +83,12 @@ pub(crate) fn is_write(request: &Request) -> bool {
     matches!(request, Request::Write(_) | Request::Batch(_))
 }
 
-/// Returns the keys that a request changes, each with its new time to live. That of a leased key is `of_lease`.
-pub(crate) fn changed_keys(request: &Request, of_lease: Option<Duration>) -> Vec<(Bytes, Option<Duration>)> {
+/// Returns the keys that a request changes, each with its new time to live. That of a leased key is
+/// `of_lease`.
+pub(crate) fn changed_keys(
+    request: &Request,
+    of_lease: Option<Duration>,
+) -> Vec<(Bytes, Option<Duration>)> {
     match request {
         Request::Write(command) => vec![(command.key().clone(), None)],
         Request::Batch(batch) => operations(batch)
@@ -152,7 +156,8 @@ impl Processes {
         }
     }
 
-    /// Drops all processes, after their nodes. Returns one that had a task whose waker something outside the simulation still holds.
+    /// Drops all processes, after their nodes. Returns one that had a task whose waker something
+    /// outside the simulation still holds.
     pub(crate) fn end_all(&mut self) -> Option<Place> {
         let nodes: Vec<_> =
             self.all.values().map(|process| Arc::downgrade(process.handle.shared())).collect();
@@ -183,7 +188,8 @@ impl Processes {
         }
     }
 
-    /// Schedules the processes whose tasks were woken from elsewhere. Those processes may be paused.
+    /// Schedules the processes whose tasks were woken from elsewhere. Those processes may be
+    /// paused.
     pub(crate) fn schedule_woken(&mut self, hands: &mut Hands<'_, '_>) {
         let now = hands.now;
         let woken = self.all.values_mut().filter(|process| process.can_go_on(now));

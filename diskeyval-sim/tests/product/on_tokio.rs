@@ -22,7 +22,10 @@ impl Adapter for Tokio {
     type Node = Started;
 
     fn start(&self, config: Config) -> Result<Started, String> {
-        RUNTIME.block_on(adapter::Node::start(config)).map(Started).map_err(|error| error.to_string())
+        RUNTIME
+            .block_on(adapter::Node::start(config))
+            .map(Started)
+            .map_err(|error| error.to_string())
     }
 
     fn is_of_the_process(&self, thread: &str) -> bool {

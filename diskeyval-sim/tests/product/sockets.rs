@@ -34,8 +34,14 @@ impl<S: Sockets> Connections for WithTable<S> {
         handshake: Duration,
         limits: &Limits,
     ) -> WithTable<S> {
-        let table =
-            diskeyval_host::Connections::new(node, false, policy.clone(), handshake, limits, Arc::new(|| ()));
+        let table = diskeyval_host::Connections::new(
+            node,
+            false,
+            policy.clone(),
+            handshake,
+            limits,
+            Arc::new(|| ()),
+        );
         let mut joined = WithTable { sockets: S::listen(listener), table, clock: Clock::new() };
         joined.turn();
         joined

@@ -1,8 +1,8 @@
-//! Runs the suites of an adapter side by side, each in a process of its own: they mostly wait, and they count
-//! the threads and file descriptors of their process.
+//! Runs the suites of an adapter side by side, each in a process of its own: they mostly wait, and
+//! they count the threads and file descriptors of their process.
 //!
-//! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case selects that
-//! case.
+//! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case
+//! selects that case.
 
 use std::io::{self, Write};
 use std::process::{Command, ExitCode, Output};
@@ -18,16 +18,23 @@ pub(crate) type Suite = (&'static str, fn() -> ExitCode);
 
 pub(crate) fn main(suites: &[Suite]) -> ExitCode {
     if let Ok(wanted) = env::var(SUITE) {
-        let (_, run) = suites.iter().find(|(name, _)| *name == wanted).expect("a suite of this name");
+        let (_, run) =
+            suites.iter().find(|(name, _)| *name == wanted).expect("a suite of this name");
         return run();
     }
     let shards = |name| if name == "api" { API_SHARDS } else { 1 };
     let outputs: Vec<Output> = thread::scope(|scope| {
-        let parts = suites.iter().flat_map(|(name, _)| (0..shards(*name)).map(move |shard| (*name, shard)));
-        let running: Vec<_> = parts.map(|(name, shard)| scope.spawn(move || run(name, shard))).collect();
+        let parts =
+            suites.iter().flat_map(|(name, _)| (0..shards(*name)).map(move |shard| (*name, shard)));
+        let running: Vec<_> =
+            parts.map(|(name, shard)| scope.spawn(move || run(name, shard))).collect();
         running.into_iter().map(|thread| thread.join().expect("no panic")).collect()
     });
-    if outputs.iter().all(|output| output.status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if outputs.iter().all(|output| output.status.success()) {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 /// Runs a suite or one of its shards, and prints its output as a whole.
@@ -43,8 +50,11 @@ fn run(name: &str, shard: usize) -> Output {
     if !output.status.success() {
         let errors = String::from_utf8_lossy(&output.stderr);
         let status = output.status;
-        writeln!(out, "{errors}\nthe suite `{name}` has failed ({status}): {SUITE}={name} runs it alone")
-            .expect("an output");
+        writeln!(
+            out,
+            "{errors}\nthe suite `{name}` has failed ({status}): {SUITE}={name} runs it alone"
+        )
+        .expect("an output");
     }
     output
 }

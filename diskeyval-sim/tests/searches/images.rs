@@ -29,5 +29,8 @@ fn the_result_does_not_depend_on_the_number_of_parts() {
     halves.add(part((1, 2)));
     assert_eq!(whole.failed, []);
     assert!(whole.images >= 50_000, "{}", whole.images);
-    assert_eq!((whole.images, whole.judged, whole.digest), (halves.images, halves.judged, halves.digest));
+    assert_eq!(
+        (whole.images, whole.judged, whole.digest),
+        (halves.images, halves.judged, halves.digest)
+    );
 }

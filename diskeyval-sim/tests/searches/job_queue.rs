@@ -20,7 +20,11 @@ fn the_deliberate_bug_is_found_soon_and_shrunk() {
     let careless = || JobQueue::new(Completion::Careless);
     let hunted = sim().hunt(0..500, careless).expect("there are seeds");
     let failure = hunted.failure.expect("a job that is done twice");
-    assert_eq!(failure.violation.as_ref().map(|violation| violation.rule), Some("DONE-ONCE"), "{failure}");
+    assert_eq!(
+        failure.violation.as_ref().map(|violation| violation.rule),
+        Some("DONE-ONCE"),
+        "{failure}"
+    );
     assert!(failure.trace().contains("works on job"), "what the program says is in the trace");
     assert!(failure.html("cargo test").is_some_and(|page| page.contains("DONE-ONCE")));
 
@@ -33,7 +37,8 @@ fn the_deliberate_bug_is_found_soon_and_shrunk() {
 
 #[test]
 fn the_bug_needs_faults() {
-    let quiet = Sim::builder().nodes(3).faults([]).time(Duration::from_secs(15)).build().expect("possible");
+    let quiet =
+        Sim::builder().nodes(3).faults([]).time(Duration::from_secs(15)).build().expect("possible");
     quiet.assert_clean(0..10, || JobQueue::new(Completion::Careless));
 }
 

@@ -1,5 +1,6 @@
-//! Lease reads depend on clocks. If the clock rates are within the bound, no read is stale. If they are not,
-//! some reads are, and the simulator finds them: a check that cannot fail would be worthless.
+//! Lease reads depend on clocks. If the clock rates are within the bound, no read is stale. If they
+//! are not, some reads are, and the simulator finds them: a check that cannot fail would be
+//! worthless.
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::draw::{Wishes, draw};
@@ -9,7 +10,8 @@ use diskeyval_sim::run::{Wanted, run};
 
 /// Isolates leaders whose clocks stop or run at half speed.
 fn with_wrong_clocks(seed: u64) -> Plan {
-    let faults = vec![Fault::ClockRate, Fault::ClockStop, Fault::Isolate, Fault::Partition, Fault::Crash];
+    let faults =
+        vec![Fault::ClockRate, Fault::ClockStop, Fault::Isolate, Fault::Partition, Fault::Crash];
     draw(&mut Choices::from_seed(seed), &Wishes { faults: Some(faults), ..Wishes::default() })
 }
 

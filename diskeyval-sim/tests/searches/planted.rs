@@ -1,8 +1,8 @@
-//! Inserts violations into histories of real runs. `check` must find each of them, report the correct rule,
-//! and name the line.
+//! Inserts violations into histories of real runs. `check` must find each of them, report the
+//! correct rule, and name the line.
 //!
-//! `broken.rs` does the same with a simulated register. These histories come from a cluster under faults:
-//! with concurrent operations, unknown outcomes, nodes that restart, and large values.
+//! `broken.rs` does the same with a simulated register. These histories come from a cluster under
+//! faults: with concurrent operations, unknown outcomes, nodes that restart, and large values.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -40,7 +40,8 @@ static RECORDED: LazyLock<Vec<Record>> = LazyLock::new(|| {
 });
 
 fn judge(records: &[Record]) -> Report {
-    let text: String = records.iter().map(|record| format!("{}\n", lines::to_line(record))).collect();
+    let text: String =
+        records.iter().map(|record| format!("{}\n", lines::to_line(record))).collect();
     check(&lines::read(text.as_bytes()).expect("a history that was written is read"))
 }
 
@@ -92,8 +93,13 @@ fn each_is_found(
         let mut records = sound.clone();
         let line = plant(&mut records, place);
         let report = judge(&records);
-        let named = |violation: &&Violation| violation.evidence.iter().any(|evidence| evidence.line == line);
-        assert!(found(&report).iter().any(named), "place {place}, line {line} is not named: {report}");
+        let named = |violation: &&Violation| {
+            violation.evidence.iter().any(|evidence| evidence.line == line)
+        };
+        assert!(
+            found(&report).iter().any(named),
+            "place {place}, line {line} is not named: {report}"
+        );
         assert!(report.to_string().contains(&format!("line {line}: ")), "line {line}: {report}");
     }
 }
@@ -105,7 +111,9 @@ fn by_rule(rule: Rule) -> impl Fn(&Report) -> Vec<&Violation> {
 /// Returns the answered sets of each key.
 fn sets(records: &[Record]) -> BTreeMap<&str, Vec<&Operation>> {
     let mut sets = BTreeMap::<_, Vec<_>>::new();
-    for operation in records.iter().filter_map(operation).filter(|operation| set_value(operation).is_some()) {
+    for operation in
+        records.iter().filter_map(operation).filter(|operation| set_value(operation).is_some())
+    {
         sets.entry(operation.key.as_str()).or_default().push(operation);
     }
     sets
@@ -113,8 +121,10 @@ fn sets(records: &[Record]) -> BTreeMap<&str, Vec<&Operation>> {
 
 /// Returns a set whose value was certainly overwritten before this time.
 fn overwritten<'r>(sets: &[&'r Operation], before: u64) -> Option<&'r Operation> {
-    let last =
-        sets.iter().filter(|set| set.returned.is_some_and(|end| end < before)).max_by_key(|set| set.call)?;
+    let last = sets
+        .iter()
+        .filter(|set| set.returned.is_some_and(|end| end < before))
+        .max_by_key(|set| set.call)?;
     sets.iter()
         .copied()
         .filter(|set| set.returned.is_some_and(|end| end < last.call))
@@ -129,14 +139,16 @@ fn a_stale_read() {
         let old = overwritten(sets.get(read.key.as_str())?, read.call)?;
         Some((set_value(old).map(ToOwned::to_owned), old.revision))
     };
-    // Once with the revision, which shows the violation directly, and once without, so that the search has to
-    // find it.
+    // Once with the revision, which shows the violation directly, and once without, so that the
+    // search has to find it.
     for tells_revision in [true, false] {
         each_is_found(
             |records| (0..records.len()).filter(|place| old(records, *place).is_some()).collect(),
             |records, place| {
                 let (value, revision) = old(records, place).expect("a place");
-                let Record::Operation(read) = &mut records[place] else { panic!("a place is a read") };
+                let Record::Operation(read) = &mut records[place] else {
+                    panic!("a place is a read")
+                };
                 read.action = Action::Get { outcome: Outcome::Ok(value) };
                 read.revision = revision.filter(|_| tells_revision);
                 line(place)
@@ -177,17 +189,21 @@ fn a_lost_write_that_no_node_reports() {
         |records| {
             let is_place = |place: &usize| {
                 let set = operation(&records[*place]).filter(|set| set_value(set).is_some());
-                set.and_then(|set| set.revision).is_some_and(|revision| is_spanned(records, revision))
+                set.and_then(|set| set.revision)
+                    .is_some_and(|revision| is_spanned(records, revision))
             };
             (0..records.len()).filter(is_place).collect()
         },
         |records, place| {
-            let (revision, key) =
-                operation(&records[place]).map(|set| (set.revision, set.key.clone())).expect("a set");
+            let (revision, key) = operation(&records[place])
+                .map(|set| (set.revision, set.key.clone()))
+                .expect("a set");
             let value = operation(&records[place]).and_then(set_value).expect("a set").to_owned();
             // The only records that may come before it and are removed are its own traces.
-            let before =
-                records[..place].iter().filter(|record| is_of(record, revision, &key, &value)).count();
+            let before = records[..place]
+                .iter()
+                .filter(|record| is_of(record, revision, &key, &value))
+                .count();
             let mut at = 0;
             records.retain(|record| {
                 at += 1;
@@ -203,7 +219,9 @@ fn a_lost_write_that_no_node_reports() {
 fn is_of(record: &Record, revision: Option<u64>, key: &str, value: &str) -> bool {
     match record {
         Record::Event(event) => Some(event.revision) == revision,
-        Record::Operation(operation) => is_observed(&[Record::Operation(operation.clone())], key, value),
+        Record::Operation(operation) => {
+            is_observed(&[Record::Operation(operation.clone())], key, value)
+        }
     }
 }
 
@@ -217,12 +235,15 @@ fn a_lost_write_that_reads_do_not_see() {
         let set = records.iter().position(|record| {
             let set = operation(record);
             set.is_some_and(|set| {
-                set.key == read.key && set_value(set) == Some(value) && set.returned < Some(read.call)
+                set.key == read.key
+                    && set_value(set) == Some(value)
+                    && set.returned < Some(read.call)
             })
         })?;
         let call = operation(&records[set])?.call;
         let sets = sets(records);
-        let before = sets.get(read.key.as_str())?.iter().filter(|older| older.returned < Some(call));
+        let before =
+            sets.get(read.key.as_str())?.iter().filter(|older| older.returned < Some(call));
         let before = before.max_by_key(|older| older.call)?;
         Some(set_value(before)?.to_owned())
     };
@@ -247,12 +268,14 @@ fn a_lost_write_that_reads_do_not_see() {
 fn a_duplicated_write() {
     each_is_found(
         |records| {
-            let is_place = |place: &usize| event(&records[*place]).is_some_and(|event| event.value.is_some());
+            let is_place =
+                |place: &usize| event(&records[*place]).is_some_and(|event| event.value.is_some());
             (0..records.len()).filter(is_place).collect()
         },
         |records, place| {
             let again = event(&records[place]).expect("an event").clone();
-            let highest = records.iter().filter_map(event).map(|event| event.revision).max().expect("some");
+            let highest =
+                records.iter().filter_map(event).map(|event| event.revision).max().expect("some");
             records.push(Record::Event(Event { revision: highest + 1, ..again }));
             line(records.len() - 1)
         },
@@ -263,7 +286,9 @@ fn a_duplicated_write() {
 /// The same, visible only to reads: a value is there again after it was overwritten.
 #[test]
 fn a_duplicated_write_that_only_reads_show() {
-    let end = |records: &[Record]| records.iter().filter_map(operation).filter_map(|op| op.returned).max();
+    let end = |records: &[Record]| {
+        records.iter().filter_map(operation).filter_map(|op| op.returned).max()
+    };
     each_is_found(
         |records| {
             let end = end(records).expect("some were answered");
@@ -272,8 +297,9 @@ fn a_duplicated_write_that_only_reads_show() {
                 let set = operation(&records[*place]).filter(|set| set_value(set).is_some());
                 // It was certainly overwritten.
                 set.is_some_and(|set| {
-                    let later =
-                        |other: &&&Operation| set.returned < Some(other.call) && other.returned < Some(end);
+                    let later = |other: &&&Operation| {
+                        set.returned < Some(other.call) && other.returned < Some(end)
+                    };
                     sets[set.key.as_str()].iter().any(|other| later(&other))
                 })
             };
@@ -308,7 +334,8 @@ fn a_missed_event() {
                 let (first, last) = spans[event.node.as_str()];
                 let is_elsewhere =
                     |other: &&Event| other.node != event.node && other.revision == event.revision;
-                let others = records[..*place].iter().filter_map(self::event).filter(is_elsewhere).count();
+                let others =
+                    records[..*place].iter().filter_map(self::event).filter(is_elsewhere).count();
                 first < event.revision && event.revision < last && others > 0
             };
             (0..records.len()).filter(is_place).collect()
@@ -316,7 +343,9 @@ fn a_missed_event() {
         |records, place| {
             let missed = event(&records[place]).expect("an event").revision;
             records.remove(place);
-            let first = records.iter().position(|record| event(record).is_some_and(|e| e.revision == missed));
+            let first = records
+                .iter()
+                .position(|record| event(record).is_some_and(|e| e.revision == missed));
             line(first.expect("others report it"))
         },
         // If the write was acknowledged, it is lost on that node; otherwise an event is missing.
@@ -333,10 +362,13 @@ fn a_write_reported_as_failed_that_took_effect() {
                 let value = set_value(set).expect("a set");
                 let is_reported =
                     |event: &Event| event.key == set.key && event.value.as_deref() == Some(value);
-                is_observed(records, &set.key, value) || records.iter().filter_map(event).any(is_reported)
+                is_observed(records, &set.key, value)
+                    || records.iter().filter_map(event).any(is_reported)
             };
             let is_place = |place: &usize| {
-                operation(&records[*place]).filter(|set| set_value(set).is_some()).is_some_and(is_seen)
+                operation(&records[*place])
+                    .filter(|set| set_value(set).is_some())
+                    .is_some_and(is_seen)
             };
             (0..records.len()).filter(is_place).collect()
         },

@@ -1,4 +1,5 @@
-//! The table of costs in the manual is what the simulator measures today. `UPDATE=1` writes it again.
+//! The table of costs in the manual is what the simulator measures today. `UPDATE=1` writes it
+//! again.
 
 use std::path::Path;
 use std::{env, fs};
@@ -14,9 +15,11 @@ fn the_table_of_costs_is_current() {
     let page = fs::read_to_string(&path).expect("the page");
     let (before, rest) = page.split_once(BEGINNING).expect("the beginning of the table");
     let (stored, after) = rest.split_once(END).expect("the end of the table");
-    let measured = format!("\n{}", table(&rows(), SEEDS).unwrap_or_else(|violation| panic!("{violation}")));
+    let measured =
+        format!("\n{}", table(&rows(), SEEDS).unwrap_or_else(|violation| panic!("{violation}")));
     if env::var_os("UPDATE").is_some() {
-        return fs::write(&path, [before, BEGINNING, &measured, END, after].concat()).expect("the page");
+        return fs::write(&path, [before, BEGINNING, &measured, END, after].concat())
+            .expect("the page");
     }
     let changed = stored.lines().zip(measured.lines()).filter(|(old, new)| old != new);
     let changed: String = changed.map(|(old, new)| format!("- {old}\n+ {new}\n")).collect();

@@ -1,5 +1,5 @@
-//! The same seed gives the same events: twice in one process, in two processes, in debug and release builds,
-//! and in later versions.
+//! The same seed gives the same events: twice in one process, in two processes, in debug and
+//! release builds, and in later versions.
 
 use core::time::Duration;
 use std::fs;
@@ -29,7 +29,11 @@ fn a_seed_is_the_same_run_twice_in_one_process() {
         let once = run_seed(seed, &short(), Wanted::default(), &[]);
         let again = run_seed(seed, &short(), Wanted::default(), &[]);
         assert_eq!(passes(&once), passes(&again), "seed {seed}");
-        assert_eq!((once.coverage, once.simulated), (again.coverage, again.simulated), "seed {seed}");
+        assert_eq!(
+            (once.coverage, once.simulated),
+            (again.coverage, again.simulated),
+            "seed {seed}"
+        );
     }
 }
 
@@ -101,7 +105,9 @@ fn golden(line: &str) -> Option<Golden<'_>> {
         return None;
     }
     let words: Vec<&str> = line.split_whitespace().collect();
-    let [seed, nodes, time, digest] = words.as_slice() else { panic!("a seed, nodes, time, digest: {line}") };
+    let [seed, nodes, time, digest] = words.as_slice() else {
+        panic!("a seed, nodes, time, digest: {line}")
+    };
     let wished = |word: &str| Some(word.to_owned()).filter(|word| word != "drawn");
     let wishes = Wishes {
         nodes: wished(nodes).map(|nodes| nodes.parse().expect("a number of nodes")),
@@ -138,12 +144,13 @@ fn recorded_seeds_give_the_same_runs() {
     }
     assert!(
         changed.is_empty(),
-        "\nthe same seed no longer means the same run: {} of {known} seeds in tests/golden.txt have another digest.\n{}\n\
-        If you have changed what a node does, what a seed draws, or how the simulated world behaves, that has to be so:\n  \
-        UPDATE=1 cargo test-all --test simulator determinism\n\
-        writes the list anew. The seeds that are recorded as killing mutants may then be others, too: `cargo sim mutants \
-        --recorded`.\nIf not, or if it happens in release only, something depends on more than the seed: an order of \
-        hashes, the time, memory, an overflow.\n",
+        "\nthe same seed no longer means the same run: {} of {known} seeds in tests/golden.txt \
+         have another digest.\n{}\nIf you have changed what a node does, what a seed draws, or \
+         how the simulated world behaves, that has to be so:\n  UPDATE=1 cargo test-all --test \
+         simulator determinism\nwrites the list anew. The seeds that are recorded as killing \
+         mutants may then be others, too: `cargo sim mutants --recorded`.\nIf not, or if it \
+         happens in release only, something depends on more than the seed: an order of hashes, \
+         the time, memory, an overflow.\n",
         changed.len(),
         changed.join("\n")
     );

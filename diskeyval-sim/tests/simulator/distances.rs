@@ -22,8 +22,8 @@ const SHORT_TIMEOUT: &str = "so elections can fail; set `electionTimeoutMs`";
 /// The milliseconds of a round trip between `n1` and `n2`, `n1` and `n3`, and `n2` and `n3`.
 type Places = [u64; 3];
 
-/// Runs a function in the process of each of three nodes, once `leader` leads, and returns the results in the
-/// order of the nodes. `lines` are added to the schedule.
+/// Runs a function in the process of each of three nodes, once `leader` leads, and returns the
+/// results in the order of the nodes. `lines` are added to the schedule.
 fn run<T: 'static, F: Future<Output = T> + 'static>(
     [ab, ac, bc]: Places,
     leader: &'static str,
@@ -31,9 +31,9 @@ fn run<T: 'static, F: Future<Output = T> + 'static>(
     function: impl Fn(Cluster, Handle) -> F + 'static,
 ) -> Vec<T> {
     let text = format!(
-        "diskeyval schedule 1\nnodes 3\nhostile 40s\nheartbeat 100ms\ndelay 50us 150us\ndisk 50us 100us\n\
-         round-trip between n1 and n2 time {ab}ms\nround-trip between n1 and n3 time {ac}ms\nround-trip between n2 and n3 time {bc}ms\n\
-         {lines}"
+        "diskeyval schedule 1\nnodes 3\nhostile 40s\nheartbeat 100ms\ndelay 50us 150us\ndisk 50us \
+         100us\nround-trip between n1 and n2 time {ab}ms\nround-trip between n1 and n3 time \
+         {ac}ms\nround-trip between n2 and n3 time {bc}ms\n{lines}"
     );
     let results = Rc::new(RefCell::new(BTreeMap::new()));
     let all = results.clone();
@@ -60,7 +60,8 @@ fn run<T: 'static, F: Future<Output = T> + 'static>(
         }
     });
     let sim = Sim::builder().build().expect("possible");
-    let outcome = sim.run_plan(&Plan::parse(&text).expect("a schedule"), &mut test).expect("possible");
+    let outcome =
+        sim.run_plan(&Plan::parse(&text).expect("a schedule"), &mut test).expect("possible");
     assert_eq!(outcome.violation, None);
     results.take().into_values().collect()
 }
@@ -127,23 +128,27 @@ fn an_election_timeout_of_less_than_three_round_trips_is_named() {
 
 #[test]
 fn a_busy_cluster_in_one_place_has_no_problem_of_distance() {
-    let lines =
-        "at 10s far-link n3 for 30s delay 0s rate 20000\nat 10s load n3 for 30s rate 30 size 1000 keys 4\n";
+    let lines = "at 10s far-link n3 for 30s delay 0s rate 20000\nat 10s load n3 for 30s rate 30 \
+                 size 1000 keys 4\n";
     let longest = run([0; 3], "n3", lines, |_, node| async move {
         let mut longest = None;
         for _ in 0..30 {
             node.sleep(SECOND).await;
             let status = node.status().await.expect("a status");
             assert!(!names(&status, FAR_LEADER) && !names(&status, SHORT_TIMEOUT));
-            longest = longest.max(status.members.iter().filter_map(|member| member.round_trip).max());
+            longest =
+                longest.max(status.members.iter().filter_map(|member| member.round_trip).max());
         }
         longest
     });
-    assert!(longest.iter().all(|time| *time > Some(SECOND / 10)), "the links were not busy: {longest:?}");
+    assert!(
+        longest.iter().all(|time| *time > Some(SECOND / 10)),
+        "the links were not busy: {longest:?}"
+    );
 }
 
-/// Lets four callers at each of these nodes update one key for some seconds, and returns the updates of each
-/// node. None may fail.
+/// Lets four callers at each of these nodes update one key for some seconds, and returns the
+/// updates of each node. None may fail.
 fn updates(
     places: Places,
     lines: &str,
@@ -183,13 +188,15 @@ fn a_far_region_gets_its_turn_with_default_options() {
 
 #[test]
 fn a_farther_region_gets_its_turn_with_the_timeouts_of_the_manual() {
-    let done = updates([20, 150, 170], "election-timeout 1700ms\n", Duration::from_millis(8500), ALL, 12);
+    let done =
+        updates([20, 150, 170], "election-timeout 1700ms\n", Duration::from_millis(8500), ALL, 12);
     assert!(done.iter().all(|updates| *updates >= 20), "{done:?}");
 }
 
 #[test]
 fn a_far_region_that_does_not_update_slows_nobody() {
-    let [near, far] = [[2, 4, 4], [2, 88, 90]].map(|places| updates(places, "", 2 * SECOND, &ALL[..2], 1));
+    let [near, far] =
+        [[2, 4, 4], [2, 88, 90]].map(|places| updates(places, "", 2 * SECOND, &ALL[..2], 1));
     let [near, far]: [u32; 2] = [near, far].map(|done| done.iter().sum());
     assert!(far * 10 >= near * 9, "{far} updates in place of {near}");
 }
@@ -197,8 +204,11 @@ fn a_far_region_that_does_not_update_slows_nobody() {
 #[test]
 fn the_builder_gives_pairs_of_nodes_their_round_trips() {
     let ms = Duration::from_millis;
-    let regions =
-        Sim::builder().nodes(3).round_trip(0, 1, ms(20)).round_trip(2, 0, ms(70)).round_trip(1, 2, ms(90));
+    let regions = Sim::builder()
+        .nodes(3)
+        .round_trip(0, 1, ms(20))
+        .round_trip(2, 0, ms(70))
+        .round_trip(1, 2, ms(90));
     let sim = regions.clone().time(3 * SECOND).build().expect("possible");
     let plan = sim.plan(0);
     assert!(plan.to_string().contains("\nround-trip between n3 and n1 time 70ms\n"), "{plan}");
@@ -217,7 +227,8 @@ fn the_builder_gives_pairs_of_nodes_their_round_trips() {
     let shortest = measured.take().into_iter().min();
     assert!(shortest.is_some_and(|time| (ms(19)..ms(70)).contains(&time)), "{shortest:?}");
 
-    let refusal = |builder: diskeyval_sim::builder::Builder| builder.build().expect_err("impossible");
+    let refusal =
+        |builder: diskeyval_sim::builder::Builder| builder.build().expect_err("impossible");
     for (one, other, time) in [(0, 3, ms(20)), (1, 1, ms(20)), (0, 1, ms(501))] {
         assert_eq!(
             refusal(regions.clone().round_trip(one, other, time)),

@@ -1,4 +1,5 @@
-//! Recordings of simulated nodes: the timeline answers riddles from them alone, and their replays match.
+//! Recordings of simulated nodes: the timeline answers riddles from them alone, and their replays
+//! match.
 
 use std::time::Duration;
 
@@ -9,14 +10,19 @@ use diskeyval_sim::internal::recordings::record;
 use diskeyval_sim::internal::timeline::{Cause, Incident, Timeline};
 use diskeyval_sim::plan::Plan;
 
-/// Runs three nodes, whose clocks begin anywhere, under the leader n1. Returns the timeline of their files.
+/// Runs three nodes, whose clocks begin anywhere, under the leader n1. Returns the timeline of
+/// their files.
 fn timeline(actions: &str) -> Timeline {
-    let settings = "diskeyval schedule 1\nnoise 7\nnodes 3\nhostile 8s\ndelay 100us 500us\ndisk 100us 1ms";
-    let schedule = format!("{settings}\nat 1500ms transfer leader n1 group 0 for 1s strength 1\n{actions}");
+    let settings =
+        "diskeyval schedule 1\nnoise 7\nnodes 3\nhostile 8s\ndelay 100us 500us\ndisk 100us 1ms";
+    let schedule =
+        format!("{settings}\nat 1500ms transfer leader n1 group 0 for 1s strength 1\n{actions}");
     let (ran, recorded) = record(&Plan::parse(&schedule).expect("a schedule"));
     assert_eq!(ran.violation, None);
     let files = recorded.iter().map(|run| run.flight.to_bytes());
-    Timeline::of(files.map(|file| FlightRecording::from_bytes(&file).expect("a recording")).collect())
+    Timeline::of(
+        files.map(|file| FlightRecording::from_bytes(&file).expect("a recording")).collect(),
+    )
 }
 
 /// Returns the faults of the schedule. After its eight seconds, the simulator may stop a node.
@@ -45,7 +51,11 @@ fn a_write_has_waited_for_a_stalled_disk() {
     );
     let slow = &timeline.slowest()[0];
     assert_eq!((slow.node.as_str(), slow.at.as_millis() / 10), ("n1", 310), "{timeline}");
-    assert_eq!((slow.requests.disk / 100_000, slow.requests.majority / 100_000), (12, 0), "{timeline}");
+    assert_eq!(
+        (slow.requests.disk / 100_000, slow.requests.majority / 100_000),
+        (12, 0),
+        "{timeline}"
+    );
     let fault = &timeline.incidents()[slow.during.expect("a fault")];
     assert!(matches!(fault.cause, Cause::SlowDisk(_)) && names(fault) == ["n1"], "{timeline}");
 }
@@ -59,27 +69,38 @@ fn a_write_has_waited_for_the_stalled_disk_of_a_follower() {
     );
     let slow = &timeline.slowest()[0];
     assert!(slow.requests.disk < 10_000 && slow.requests.majority > 1_100_000, "{timeline}");
-    assert_eq!(timeline.incidents()[slow.during.expect("a fault")].headline(), "the disk of n2 stalled");
+    assert_eq!(
+        timeline.incidents()[slow.during.expect("a fault")].headline(),
+        "the disk of n2 stalled"
+    );
 }
 
 #[test]
 fn a_leader_was_lost_by_a_one_way_cut() {
-    for (cut, cause) in [("mute n1 n1 group 0", Cause::Unheard), ("one-way n2 n1 group 110", Cause::Deaf)] {
+    for (cut, cause) in
+        [("mute n1 n1 group 0", Cause::Unheard), ("one-way n2 n1 group 110", Cause::Deaf)]
+    {
         let timeline = timeline(&format!("at 3s {cut} for 2s strength 0"));
         let fault = only_fault(&timeline, 3_000);
         assert_eq!((&fault.cause, names(fault)), (&cause, vec!["n1", "n2", "n3"]), "{timeline}");
-        let election =
-            timeline.elections().iter().find(|election| election.at > fault.from).expect("an election");
+        let election = timeline
+            .elections()
+            .iter()
+            .find(|election| election.at > fault.from)
+            .expect("an election");
         assert_eq!(election.after, Some(0), "{timeline}");
         assert!(election.leader.as_str() != "n1");
         let leader_at = |at: Duration| {
             let mut findings = timeline.explain(at).findings.into_iter();
-            findings.find_map(
-                |finding| if let Finding::Led { leader, .. } = finding { Some(leader) } else { None },
-            )
+            findings.find_map(|finding| {
+                if let Finding::Led { leader, .. } = finding { Some(leader) } else { None }
+            })
         };
         assert_eq!(leader_at(Duration::from_millis(2_900)).as_ref(), Some(&fault.nodes[0]));
-        assert_eq!(leader_at(election.at + Duration::from_millis(300)).as_ref(), Some(&election.leader));
+        assert_eq!(
+            leader_at(election.at + Duration::from_millis(300)).as_ref(),
+            Some(&election.leader)
+        );
     }
 }
 
@@ -87,15 +108,19 @@ fn a_leader_was_lost_by_a_one_way_cut() {
 fn a_member_lags_because_its_processor_is_busy() {
     // It runs for a twentieth of the time.
     let actions = (0..10).map(|nth| 3_000 + nth * 210).flat_map(|at| {
-        let writes =
-            (0..10).map(move |write| format!("at {}ms client 1 asks n1 set k0 within 2s\n", at + write * 20));
+        let writes = (0..10).map(move |write| {
+            format!("at {}ms client 1 asks n1 set k0 within 2s\n", at + write * 20)
+        });
         [format!("at {at}ms freeze n3 n3 group 0 for 200ms strength 0\n")].into_iter().chain(writes)
     });
     let timeline = timeline(&actions.collect::<String>());
     let fault = only_fault(&timeline, 3_000);
     assert_eq!((&fault.cause, names(fault)), (&Cause::Busy, vec!["n3"]), "{timeline}");
     assert!(fault.lag > 1 && fault.to_string().contains("entries behind the leader"), "{timeline}");
-    assert!(timeline.slowest()[0].requests.took() < 10_000, "no write has waited for it: {timeline}");
+    assert!(
+        timeline.slowest()[0].requests.took() < 10_000,
+        "no write has waited for it: {timeline}"
+    );
 }
 
 #[test]
@@ -146,7 +171,11 @@ fn the_page_has_tables_and_picture_and_loads_nothing() {
 
 fn headline(timeline: &Timeline) -> String {
     let page = timeline.page(None);
-    page.split_once("<h1>").and_then(|(_, rest)| rest.split_once("</h1>")).expect("a headline").0.to_owned()
+    page.split_once("<h1>")
+        .and_then(|(_, rest)| rest.split_once("</h1>"))
+        .expect("a headline")
+        .0
+        .to_owned()
 }
 
 #[test]
@@ -154,13 +183,16 @@ fn the_page_leads_with_the_time_without_a_leader() {
     let crash = |node| format!("at 3s crash {node} {node} group 0 for 2s strength 0\n");
     let all = headline(&timeline(&["n1", "n2", "n3"].map(crash).concat()));
     assert!(
-        all.starts_with("No leader for 2.") && all.contains(": all nodes were killed or crashed. Then n"),
+        all.starts_with("No leader for 2.")
+            && all.contains(": all nodes were killed or crashed. Then n"),
         "{all}"
     );
     // The fault lasts for seconds, and the election does not.
     let one = headline(&timeline("at 3s freeze n1 n1 group 0 for 3s strength 0"));
     assert!(
-        one.starts_with("No leader for ") && one.contains(" ms from ") && one.contains("n1 was paused"),
+        one.starts_with("No leader for ")
+            && one.contains(" ms from ")
+            && one.contains("n1 was paused"),
         "{one}"
     );
     let follower = headline(&timeline(&crash("n3")));
@@ -172,9 +204,11 @@ fn the_page_leads_with_the_time_without_a_leader() {
 #[test]
 fn a_pause_has_the_colour_of_the_legend() {
     let page = timeline("at 3s freeze n2 n2 group 0 for 2s strength 0").page(None);
-    for part in
-        [r#"<i class="fault paused""#, ".paused { background: var(--frozen)", r#"["frozen", "paused"]"#]
-    {
+    for part in [
+        r#"<i class="fault paused""#,
+        ".paused { background: var(--frozen)",
+        r#"["frozen", "paused"]"#,
+    ] {
         assert!(page.contains(part), "{part}");
     }
 }
@@ -189,7 +223,8 @@ fn a_request_that_waits_at_a_kill_is_drawn_as_waiting() {
     assert!(timeline.page(None).contains(r#""kind":"waiting""#), "{timeline}");
 }
 
-/// Under all kinds of faults and requests, a full recording has everything, and the rules of a replay accuse no correct node.
+/// Under all kinds of faults and requests, a full recording has everything, and the rules of a
+/// replay accuse no correct node.
 #[test]
 fn the_replays_of_drawn_runs_match() {
     let mut turns = 0;
@@ -198,7 +233,8 @@ fn the_replays_of_drawn_runs_match() {
         assert_eq!(ran.violation, None, "seed {seed}");
         for run in recorded {
             let mut replay = Replay::open([run.full].into_iter()).expect("a recording");
-            let last = std::iter::repeat_with(|| replay.step()).find(|step| *step != Ok(Step::Matches));
+            let last =
+                std::iter::repeat_with(|| replay.step()).find(|step| *step != Ok(Step::Matches));
             assert_eq!(
                 last,
                 Some(Ok(Step::Over { is_complete: true })),

@@ -14,10 +14,15 @@ use diskeyval_sim::testing::{Cluster, Test};
 const ROUND_TRIP: Duration = Duration::from_millis(20);
 const TTL: Duration = Duration::from_secs(60);
 
-/// Runs a function in the process of each node, once there is a leader. Nodes are half a round trip apart, and all else takes no time.
-fn run<F: Future<Output = ()> + 'static>(nodes: usize, function: impl Fn(Cluster, Handle) -> F + 'static) {
+/// Runs a function in the process of each node, once there is a leader. Nodes are half a round trip
+/// apart, and all else takes no time.
+fn run<F: Future<Output = ()> + 'static>(
+    nodes: usize,
+    function: impl Fn(Cluster, Handle) -> F + 'static,
+) {
     let text = format!(
-        "diskeyval schedule 1\nexact\nnodes {nodes}\nhostile 15s\nelection-timeout 500ms\nheartbeat 100ms\ndelay 10ms 10ms\ndisk 1us 1us\n"
+        "diskeyval schedule 1\nexact\nnodes {nodes}\nhostile 15s\nelection-timeout \
+         500ms\nheartbeat 100ms\ndelay 10ms 10ms\ndisk 1us 1us\n"
     );
     let ended = Rc::new(RefCell::new(0));
     let mut test = Test::new(|cluster| async move {
@@ -37,7 +42,8 @@ fn run<F: Future<Output = ()> + 'static>(nodes: usize, function: impl Fn(Cluster
         }
     });
     let sim = Sim::builder().build().expect("possible");
-    let outcome = sim.run_plan(&Plan::parse(&text).expect("a schedule"), &mut test).expect("possible");
+    let outcome =
+        sim.run_plan(&Plan::parse(&text).expect("a schedule"), &mut test).expect("possible");
     assert_eq!(outcome.violation, None);
 }
 
@@ -61,7 +67,8 @@ async fn measure(cluster: &Cluster, node: &Handle) -> Result<Vec<(usize, u128, u
             node.sleep(2 * ROUND_TRIP).await;
             let (began, before) = (node.now(), node.status().await?.last_applied.0);
             let result = $call.await?;
-            let trips = (node.now().since(began) + ROUND_TRIP / 2).as_micros() / ROUND_TRIP.as_micros();
+            let trips =
+                (node.now().since(began) + ROUND_TRIP / 2).as_micros() / ROUND_TRIP.as_micros();
             node.sleep(3 * ROUND_TRIP).await;
             costs.push(($row, trips, node.status().await?.last_applied.0 - before));
             result
@@ -78,7 +85,8 @@ async fn measure(cluster: &Cluster, node: &Handle) -> Result<Vec<(usize, u128, u
     cost!(3, node.update("k", |_| "w"));
     cost!(3, node.transaction(|keys| keys.get("a").map(|_| keys.set("b", "2"))));
     cost!(4, async {
-        let update = |node: Handle| cluster.spawn(async move { node.update("hot", increment).await });
+        let update =
+            |node: Handle| cluster.spawn(async move { node.update("hot", increment).await });
         for update in [(); 8].map(|()| update(node.clone())) {
             update.await.expect("the process runs")?;
         }
@@ -96,7 +104,8 @@ async fn measure(cluster: &Cluster, node: &Handle) -> Result<Vec<(usize, u128, u
 }
 
 fn increment(found: Option<&[u8]>) -> String {
-    let number: u64 = found.map_or(0, |found| String::from_utf8_lossy(found).parse().expect("a number"));
+    let number: u64 =
+        found.map_or(0, |found| String::from_utf8_lossy(found).parse().expect("a number"));
     (number + 1).to_string()
 }
 
@@ -117,7 +126,12 @@ fn costs(nodes: usize, at_leader: bool) -> BTreeMap<usize, (u128, u64)> {
     });
     let mut rows = BTreeMap::new();
     for (row, trips, entries) in measured.take().expect("one node has measured") {
-        assert_eq!(*rows.entry(row).or_insert((trips, entries)), (trips, entries), "{}", CALLS[row]);
+        assert_eq!(
+            *rows.entry(row).or_insert((trips, entries)),
+            (trips, entries),
+            "{}",
+            CALLS[row]
+        );
     }
     rows
 }
@@ -126,7 +140,8 @@ fn costs(nodes: usize, at_leader: bool) -> BTreeMap<usize, (u128, u64)> {
 fn calls_cost_what_the_manual_says() {
     let (leader, of_three, of_five) = (costs(3, true), costs(3, false), costs(5, false));
     let row = |(row, call): (usize, &&str)| {
-        let ((at_leader, entries), (three, _), (five, _)) = (leader[&row], of_three[&row], of_five[&row]);
+        let ((at_leader, entries), (three, _), (five, _)) =
+            (leader[&row], of_three[&row], of_five[&row]);
         assert_eq!([of_three[&row].1, of_five[&row].1], [entries; 2], "{call}");
         format!("| {call} | {at_leader} | {three} | {five} | {entries} |\n")
     };
@@ -151,14 +166,19 @@ fn a_hot_key_refuses_no_update_and_starves_no_process() {
                 cluster.spawn(async move {
                     while node.now() < end {
                         let commit = node.update("hot", increment).await.expect("no refusal");
-                        assert!(all.borrow_mut().insert(commit.revision, node.id().to_string()).is_none());
+                        assert!(
+                            all.borrow_mut()
+                                .insert(commit.revision, node.id().to_string())
+                                .is_none()
+                        );
                     }
                 })
             };
             let tasks: Vec<_> = (0..TASKS).map(task).collect();
             // The watch has every number.
             let mut last = 0;
-            while let Some(Some(event)) = node.within(Duration::from_secs(1), watcher.next()).await {
+            while let Some(Some(event)) = node.within(Duration::from_secs(1), watcher.next()).await
+            {
                 if let WatchEvent::Update(update) = event {
                     last += 1;
                     assert_eq!(update.value, Some(last.to_string().into()));
@@ -171,7 +191,11 @@ fn a_hot_key_refuses_no_update_and_starves_no_process() {
     let revisions = revisions.take();
     for node in ["n1", "n2", "n3"] {
         let share = revisions.values().filter(|writer| *writer == node).count();
-        assert!(share * 8 > revisions.len(), "{node} has made {share} of {} updates", revisions.len());
+        assert!(
+            share * 8 > revisions.len(),
+            "{node} has made {share} of {} updates",
+            revisions.len()
+        );
     }
     // One at a time, the leader could make one in each round trip.
     assert!(revisions.len() > 5 * 200, "{}", revisions.len());

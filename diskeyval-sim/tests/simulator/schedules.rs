@@ -1,6 +1,6 @@
 //! Runs the schedules in `tests/schedules`. Some reproduce a bug that a seed has found, shrunk by
-//! `sim shrink`, with a comment on the bug; others have events that seeds hardly ever produce. All of them
-//! have to pass.
+//! `sim shrink`, with a comment on the bug; others have events that seeds hardly ever produce. All
+//! of them have to pass.
 //!
 //! A schedule is text, so it keeps its meaning even if seeds no longer give the same plans.
 
@@ -45,8 +45,12 @@ fn read(name: &str) -> Plan {
 /// Runs a schedule. Returns its events.
 fn replay(name: &str) -> (Ran, Vec<Note>) {
     let mut notes = Vec::new();
-    let ran = run(&read(name), Wanted { notes: Some(Box::new(|note| notes.push(note))), history: true });
-    assert_eq!(ran.violation, None, "{name}: cargo sim replay diskeyval-sim/tests/schedules/{name}");
+    let ran =
+        run(&read(name), Wanted { notes: Some(Box::new(|note| notes.push(note))), history: true });
+    assert_eq!(
+        ran.violation, None,
+        "{name}: cargo sim replay diskeyval-sim/tests/schedules/{name}"
+    );
     (ran, notes)
 }
 
@@ -60,13 +64,18 @@ fn at(millis: u64) -> Time {
 }
 
 fn is_seated(notes: &[Note], which: usize) -> Option<Time> {
-    first(notes, |what| matches!(what, What::Event { node, text } if *node == which && text == "is admitted"))
+    first(
+        notes,
+        |what| matches!(what, What::Event { node, text } if *node == which && text == "is admitted"),
+    )
 }
 
 /// Returns when a node first led in a term above `above`, and that term.
 fn leads(notes: &[Note], above: u64) -> Option<(Time, u64)> {
     notes.iter().find_map(|note| match note.what {
-        What::Role { role: RaftRole::Leader, term, .. } if term.0 > above => Some((note.at, term.0)),
+        What::Role { role: RaftRole::Leader, term, .. } if term.0 > above => {
+            Some((note.at, term.0))
+        }
         _ => None,
     })
 }
@@ -149,7 +158,9 @@ fn a_survived_disaster_ends_with_a_recovery_and_another_run_does_not() {
     let name = "a-survived-disaster.schedule";
     comes_to(name, &replay(name).0, &["discovery: a replica is recovered after a disaster"]);
     let (ran, _) = replay("voters-are-lowered.schedule");
-    assert!(ran.coverage.unhit().contains(&"discovery: a disaster has taken the majority".to_owned()));
+    assert!(
+        ran.coverage.unhit().contains(&"discovery: a disaster has taken the majority".to_owned())
+    );
 }
 
 #[test]
@@ -210,7 +221,8 @@ fn a_new_cluster_can_be_forced_from_a_running_node_and_from_a_directory() {
     ] {
         let (ran, notes) = replay(name);
         comes_to(name, &ran, &[wanted]);
-        let alone = |what: &What| matches!(what, What::Role { node: 2, role: RaftRole::Leader, .. });
+        let alone =
+            |what: &What| matches!(what, What::Role { node: 2, role: RaftRole::Leader, .. });
         assert!(first(&notes, alone).is_some(), "{name}: it leads itself");
     }
 }
@@ -220,7 +232,11 @@ fn a_majority_bootstraps_without_disconnected_nodes() {
     let (_, notes) = replay("founding-under-partition.schedule");
     let healed = at(16_000);
     for node in 2..5 {
-        assert!(is_seated(&notes, node) < Some(healed), "n{} waits for those who are cut off", node + 1);
+        assert!(
+            is_seated(&notes, node) < Some(healed),
+            "n{} waits for those who are cut off",
+            node + 1
+        );
     }
     for node in 0..2 {
         assert!(
@@ -231,7 +247,10 @@ fn a_majority_bootstraps_without_disconnected_nodes() {
     }
     let (when, text) = answer(&notes, 1);
     assert!(when < healed && text.starts_with("ok"), "{when}: {text}");
-    assert!(answer(&notes, 2).1.starts_with("refused: no quorum"), "two of five have founded something");
+    assert!(
+        answer(&notes, 2).1.starts_with("refused: no quorum"),
+        "two of five have founded something"
+    );
     assert!(
         answer(&notes, 5).1.starts_with("v1"),
         "who was cut off does not read what was written without it"
@@ -255,8 +274,7 @@ fn a_restarted_node_is_admitted_although_its_first_incarnation_never_was() {
 #[test]
 fn no_leader_is_elected_while_votes_wait_for_disks() {
     let (_, notes) = replay("stalled-disk-at-an-election.schedule");
-    let stands =
-        |what: &What| matches!(what, What::Role { role: RaftRole::Candidate, term, .. } if term.0 == 2);
+    let stands = |what: &What| matches!(what, What::Role { role: RaftRole::Candidate, term, .. } if term.0 == 2);
     let stood = first(&notes, stands).expect("somebody stands for election");
     let (led, _) = leads(&notes, 1).expect("another leader");
     assert!(at(3_100) < stood && stood < at(4_000), "{stood}");

@@ -1,7 +1,8 @@
-//! Whatever faults and requests there are, no rule is violated, and all answers can be explained. proptest
-//! shrinks a plan that fails.
+//! Whatever faults and requests there are, no rule is violated, and all answers can be explained.
+//! proptest shrinks a plan that fails.
 //!
-//! `PROPTEST_RNG_SEED=$RANDOM PROPTEST_CASES=1000 cargo test --release -p diskeyval-sim --test simulator strategies`
+//! `PROPTEST_RNG_SEED=$RANDOM PROPTEST_CASES=1000 cargo test --release -p diskeyval-sim --test
+//! simulator strategies`
 
 use core::time::Duration;
 
@@ -13,8 +14,8 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{TestCaseResult, TestRunner};
 
-/// Few cases, since each is a whole run, unless `PROPTEST_CASES` is set. The number of shrinking steps is not
-/// limited.
+/// Few cases, since each is a whole run, unless `PROPTEST_CASES` is set. The number of shrinking
+/// steps is not limited.
 fn config() -> ProptestConfig {
     let usual = ProptestConfig::default();
     let cases = if std::env::var_os("PROPTEST_CASES").is_some() { usual.cases } else { 12 };
@@ -28,8 +29,8 @@ fn short() -> Wishes {
 fn is_linearizable(plan: &Plan) -> TestCaseResult {
     let ran = run(plan, Wanted { history: true, ..Wanted::default() });
     prop_assert_eq!(ran.violation, None, "by this schedule:\n{}", plan);
-    // If nodes lose what they promised, no rule holds, and it is enough that nothing panicked. With two
-    // clusters, there is no single history.
+    // If nodes lose what they promised, no rule holds, and it is enough that nothing panicked. With
+    // two clusters, there is no single history.
     if plan.forgets() || plan.parts() {
         return Ok(());
     }
@@ -59,14 +60,16 @@ proptest! {
 /// `.cargo/config.toml` sets the seed for all property tests of the workspace.
 #[test]
 fn property_tests_draw_the_same_cases_in_each_run() {
-    let draw = || any::<[u64; 4]>().new_tree(&mut TestRunner::new(config())).expect("numbers").current();
+    let draw =
+        || any::<[u64; 4]>().new_tree(&mut TestRunner::new(config())).expect("numbers").current();
     assert_eq!(draw(), draw(), "set PROPTEST_RNG_SEED");
 }
 
 /// Shrinking leaves only what is needed for the failure.
 #[test]
 fn proptest_shrinks_plans_to_what_matters() {
-    let writes = |plan: &Plan| plan.deeds.iter().filter(|deed| matches!(deed.what, What::Ask(_))).count();
+    let writes =
+        |plan: &Plan| plan.deeds.iter().filter(|deed| matches!(deed.what, What::Ask(_))).count();
     let mut runner = TestRunner::deterministic();
     let mut tree = any::<Plan>().new_tree(&mut runner).expect("a plan");
     assert!(writes(&tree.current()) > 50);
@@ -77,5 +80,8 @@ fn proptest_shrinks_plans_to_what_matters() {
     }
     let smallest = tree.current();
     assert_eq!((smallest.deeds.len(), writes(&smallest)), (3, 3), "{smallest}");
-    assert_eq!((smallest.setting.noise, smallest.setting.torn, smallest.setting.steady), (0, 0, false));
+    assert_eq!(
+        (smallest.setting.noise, smallest.setting.torn, smallest.setting.steady),
+        (0, 0, false)
+    );
 }

@@ -1,9 +1,9 @@
 //! Nodes that lose their whole state are admitted again.
 //!
-//! Disks are deleted at every step of a run, not only at random ones: one of three, or two of five, with or
-//! without the leader. `WIPE_EVERY=1 cargo test --release -p diskeyval-sim --test simulator wipes` tries every step;
-//! otherwise some are skipped. And nodes in memory are restarted one after the other, for `ROLLING_SECONDS`
-//! simulated seconds.
+//! Disks are deleted at every step of a run, not only at random ones: one of three, or two of five,
+//! with or without the leader. `WIPE_EVERY=1 cargo test --release -p diskeyval-sim --test simulator
+//! wipes` tries every step; otherwise some are skipped. And nodes in memory are restarted one after
+//! the other, for `ROLLING_SECONDS` simulated seconds.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,11 +30,18 @@ fn canonical(nodes: usize) -> Plan {
     // The checkers of clients and of the log still apply.
     (setting.doomed, setting.hostile, setting.noise) = (true, END, 5);
     let ask = |at: Duration, node: usize, key: u64, request| {
-        let ask = Ask { client: node as u64 + 1, node, key, request, budget: Duration::from_secs(2) };
+        let ask =
+            Ask { client: node as u64 + 1, node, key, request, budget: Duration::from_secs(2) };
         Deed { at, what: What::Ask(ask) }
     };
-    let requests =
-        [Request::Set, Request::Create, Request::Get, Request::Swap, Request::Delete, Request::SwapRevision];
+    let requests = [
+        Request::Set,
+        Request::Create,
+        Request::Get,
+        Request::Swap,
+        Request::Delete,
+        Request::SwapRevision,
+    ];
     let nth = |nth: usize| {
         let at = Duration::from_millis(400 + 50 * nth as u64);
         ask(at, nth % nodes, nth as u64 % 3, requests[nth % requests.len()])
@@ -49,8 +56,8 @@ fn canonical(nodes: usize) -> Plan {
     Plan { setting, deeds }
 }
 
-/// Returns all times at which something happened, from the first time at which a node knew the genesis to be
-/// committed.
+/// Returns all times at which something happened, from the first time at which a node knew the
+/// genesis to be committed.
 fn steps(plan: &Plan) -> Vec<Time> {
     let (mut moments, mut founded) = (BTreeSet::new(), false);
     let tell = |note: Note| {
@@ -99,7 +106,10 @@ fn lose(plan: &Plan, at: Time, victims: &[usize]) {
     let ran = run(&plan, Wanted { notes: Some(Box::new(tell)), history: true });
     assert_eq!(ran.violation, None, "disks of {victims:?} lost at {at:?}");
     assert_eq!(wiped, victims.len(), "{at:?}");
-    assert!(victims.iter().all(|victim| back.contains(victim)), "{at:?} {victims:?}: only {back:?} are back");
+    assert!(
+        victims.iter().all(|victim| back.contains(victim)),
+        "{at:?} {victims:?}: only {back:?} are back"
+    );
     assert!(open.is_empty(), "{at:?} {victims:?}: {open:?} is not answered");
     assert_eq!(served, 2 * plan.setting.nodes);
 }
@@ -136,8 +146,8 @@ fn two_of_five_may_lose_their_disks_at_any_step() {
 /// Rolling restarts in any order, under load: a node is stopped only when all others are admitted.
 #[test]
 fn rolling_restarts_of_memory_nodes_lose_no_write() {
-    let seconds =
-        env::var("ROLLING_SECONDS").map_or(repeats(100, 300), |seconds| seconds.parse().expect("a number"));
+    let seconds = env::var("ROLLING_SECONDS")
+        .map_or(repeats(100, 300), |seconds| seconds.parse().expect("a number"));
     let mut setting = Setting::plain(3);
     (setting.memory, setting.hostile, setting.noise) = (true, Duration::from_secs(seconds), 11);
     let mut choices = Choices::from_seed(11);

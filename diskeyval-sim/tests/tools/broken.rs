@@ -1,5 +1,5 @@
-//! Checks the history checker: it accepts histories of a correct store, and rejects them after one error was
-//! inserted.
+//! Checks the history checker: it accepts histories of a correct store, and rejects them after one
+//! error was inserted.
 
 use diskeyval_sim::history::{Action, Event, Operation, Outcome, Record};
 use diskeyval_sim::report::{Report, Rule};
@@ -43,8 +43,8 @@ fn set_value(record: &Record) -> Option<&str> {
     }
 }
 
-/// Inserts the same kind of error into histories of many seeds, and checks that each is rejected. `fault`
-/// returns `false` if it finds no place for the error.
+/// Inserts the same kind of error into histories of many seeds, and checks that each is rejected.
+/// `fault` returns `false` if it finds no place for the error.
 fn each_is_rejected(
     fault: impl Fn(&mut Vec<Record>, &mut Chance) -> bool,
     rejected: impl Fn(&Report) -> bool,
@@ -77,7 +77,8 @@ fn places(records: &[Record], is_one: impl Fn(&Record) -> bool) -> Vec<usize> {
 
 fn is_read(records: &[Record], key: &str, value: &str) -> bool {
     let reads = |record: &Record| {
-        read_value(record) == Some(value) && operation(record).is_some_and(|reader| reader.key == key)
+        read_value(record) == Some(value)
+            && operation(record).is_some_and(|reader| reader.key == key)
     };
     records.iter().any(reads)
 }
@@ -95,7 +96,10 @@ fn a_large_correct_history_is_accepted() {
     for (keys, clients) in [(100, 16), (1, 16), (3, 64)] {
         let report = judge(&history(&Plan { keys, clients, unknown: 30, ..Plan::default() }));
         assert!(report.is_clean() && report.undecided.is_empty(), "{report}");
-        assert_eq!((report.operations, report.keys), (10_000, usize::try_from(keys).expect("small")));
+        assert_eq!(
+            (report.operations, report.keys),
+            (10_000, usize::try_from(keys).expect("small"))
+        );
     }
 }
 
@@ -105,7 +109,8 @@ fn streams_may_begin_late_and_end_early() {
         let mut chance = Chance::new(seed);
         let mut records = history(&small(seed));
         for node in ["n0", "n1", "n2"] {
-            let revisions: Vec<u64> = records.iter().filter_map(|record| event(record, node)).collect();
+            let revisions: Vec<u64> =
+                records.iter().filter_map(|record| event(record, node)).collect();
             let Some(highest) = revisions.iter().max() else { continue };
             let (from, to) = (chance.below(*highest), chance.below(highest + 20));
             records.retain(|record| {
@@ -129,9 +134,13 @@ fn a_read_of_an_overwritten_value() {
     let fault = |records: &mut Vec<Record>, chance: &mut Chance| {
         // Returns whether a value was certainly overwritten before the read was called.
         let is_old = |value: &Operation, read: &Operation| {
-            records.iter().filter(|record| set_value(record).is_some()).filter_map(operation).any(|over| {
-                over.key == read.key && value.returned < Some(over.call) && over.returned < Some(read.call)
-            })
+            records.iter().filter(|record| set_value(record).is_some()).filter_map(operation).any(
+                |over| {
+                    over.key == read.key
+                        && value.returned < Some(over.call)
+                        && over.returned < Some(read.call)
+                },
+            )
         };
         let old_value = |read: &Operation| {
             records.iter().find_map(|record| {
@@ -139,8 +148,9 @@ fn a_read_of_an_overwritten_value() {
                 (writer.key == read.key && is_old(writer, read)).then(|| value.to_owned())
             })
         };
-        let can_break =
-            |record: &Record| read_value(record).is_some() && operation(record).and_then(old_value).is_some();
+        let can_break = |record: &Record| {
+            read_value(record).is_some() && operation(record).and_then(old_value).is_some()
+        };
         let Some(at) = pick(&places(records, can_break), chance) else { return false };
         let old = operation(&records[at]).and_then(old_value);
         if let Record::Operation(read) = &mut records[at] {
@@ -163,7 +173,9 @@ fn a_read_of_a_value_that_was_never_written() {
         records.remove(at);
         true
     };
-    each_is_rejected(fault, |report| has(Rule::PhantomRead)(report) && has(Rule::PhantomEvent)(report));
+    each_is_rejected(fault, |report| {
+        has(Rule::PhantomRead)(report) && has(Rule::PhantomEvent)(report)
+    });
 }
 
 #[test]
@@ -172,7 +184,9 @@ fn a_refused_write_that_took_effect() {
         let Some(at) = pick(&places(records, |record| set_value(record).is_some()), chance) else {
             return false;
         };
-        if let Record::Operation(Operation { action: Action::Set { outcome, .. }, .. }) = &mut records[at] {
+        if let Record::Operation(Operation { action: Action::Set { outcome, .. }, .. }) =
+            &mut records[at]
+        {
             *outcome = Outcome::Refused;
         }
         true
@@ -189,8 +203,9 @@ fn a_swap_that_is_reported_as_a_mismatch() {
             })
         };
         let Some(at) = pick(&places(records, swapped), chance) else { return false };
-        if let Record::Operation(Operation { action: Action::CompareAndSet { outcome, .. }, .. }) =
-            &mut records[at]
+        if let Record::Operation(Operation {
+            action: Action::CompareAndSet { outcome, .. }, ..
+        }) = &mut records[at]
         {
             *outcome = Outcome::Ok(false);
         }
@@ -216,7 +231,8 @@ fn a_write_that_is_on_no_node() {
             };
             value.is_some() && records.iter().any(wrote)
         };
-        let candidates: Vec<usize> = inner_events(records, "n0").into_iter().filter(is_set).collect();
+        let candidates: Vec<usize> =
+            inner_events(records, "n0").into_iter().filter(is_set).collect();
         let Some(at) = pick(&candidates, chance) else { return false };
         let Record::Event(Event { revision: gone, .. }) = records[at] else { return false };
         records.retain(|record| !matches!(record, Record::Event(event) if event.revision == gone));
@@ -232,20 +248,26 @@ fn a_change_that_is_missing_on_one_node() {
         records.remove(at);
         true
     };
-    each_is_rejected(fault, |report| has(Rule::LostWrite)(report) || has(Rule::MissedEvent)(report));
+    each_is_rejected(fault, |report| {
+        has(Rule::LostWrite)(report) || has(Rule::MissedEvent)(report)
+    });
 }
 
 #[test]
 fn a_write_that_took_effect_again() {
     let fault = |records: &mut Vec<Record>, chance: &mut Chance| {
-        let has_value = |&at: &usize| matches!(&records[at], Record::Event(event) if event.value.is_some());
-        let candidates: Vec<usize> = inner_events(records, "n2").into_iter().filter(has_value).collect();
+        let has_value =
+            |&at: &usize| matches!(&records[at], Record::Event(event) if event.value.is_some());
+        let candidates: Vec<usize> =
+            inner_events(records, "n2").into_iter().filter(has_value).collect();
         let Some(at) = pick(&candidates, chance) else { return false };
         let Record::Event(again) = records[at].clone() else { return false };
         records.push(Record::Event(Event { revision: again.revision + 100_000, ..again }));
         true
     };
-    each_is_rejected(fault, |report| report.duplicated.len() == 1 && report.violations().count() == 1);
+    each_is_rejected(fault, |report| {
+        report.duplicated.len() == 1 && report.violations().count() == 1
+    });
 }
 
 #[test]
@@ -257,5 +279,7 @@ fn a_node_whose_revisions_decrease() {
         records.swap(at, next);
         true
     };
-    each_is_rejected(fault, |report| has(Rule::EventOrder)(report) && report.violations().count() == 1);
+    each_is_rejected(fault, |report| {
+        has(Rule::EventOrder)(report) && report.violations().count() == 1
+    });
 }

@@ -87,7 +87,8 @@ fn the_same_seed_is_the_same_run_and_a_trace_changes_nothing() {
     let first = short().run_seed(1, one);
     let again = short().run_seed(1, other);
     let faults = [Fault::Crash, Fault::Freeze, Fault::ClockStep];
-    let traced = Sim::builder().nodes(3).faults(faults).time(Duration::from_secs(5)).seed(1).trace(true);
+    let traced =
+        Sim::builder().nodes(3).faults(faults).time(Duration::from_secs(5)).seed(1).trace(true);
     let traced = traced.run(another).expect("possible");
     assert!(first.passed(), "{first}");
     assert_eq!((first.digest, first.simulated), (again.digest, again.simulated));
@@ -144,7 +145,8 @@ fn a_user_defined_checker_sees_every_turn() {
     }
     let sim = short();
     let plan = sim.plan(0);
-    let outcome = sim.run_watched(&plan, &mut Ticker::default(), vec![&mut NoEntries]).expect("a good plan");
+    let outcome =
+        sim.run_watched(&plan, &mut Ticker::default(), vec![&mut NoEntries]).expect("a good plan");
     assert_eq!(outcome.violation.map(|violation| violation.rule), Some("FEW"));
 }
 

@@ -1,4 +1,5 @@
-//! Tests the command `sim` itself, and `sim check`. `command_run.rs` tests the subcommands that run plans.
+//! Tests the command `sim` itself, and `sim check`. `command_run.rs` tests the subcommands that run
+//! plans.
 
 use crate::common::{prints, refuses, sim, told, word_after};
 
@@ -53,7 +54,8 @@ fn a_damaged_history_is_refused_with_its_line() {
 
 #[test]
 fn an_undecided_one_exits_with_3() {
-    let output = sim(&["check", "-", "--steps", "0"], &format!("{SET}\n{STALE}\n").replace(":3,", ":1,"));
+    let output =
+        sim(&["check", "-", "--steps", "0"], &format!("{SET}\n{STALE}\n").replace(":3,", ":1,"));
     assert_eq!(output.status.code(), Some(3), "{}", told(&output.stdout));
 }
 
@@ -67,9 +69,13 @@ fn help_and_version_are_printed() {
 fn every_help_has_examples() {
     let top = prints(0, &["--help"]);
     for command in ["run", "hunt", "explore", "shrink", "replay", "check", "mutants"] {
-        assert!(top.contains(&format!("\n  sim {command} ")), "{command} is not in the examples of --help");
+        assert!(
+            top.contains(&format!("\n  sim {command} ")),
+            "{command} is not in the examples of --help"
+        );
         let help = prints(0, &[command, "--help"]);
-        let (_, examples) = help.split_once("\nExamples:\n").unwrap_or_else(|| panic!("no examples: {help}"));
+        let (_, examples) =
+            help.split_once("\nExamples:\n").unwrap_or_else(|| panic!("no examples: {help}"));
         assert!(examples.contains(&format!("  sim {command}")), "{help}");
     }
 }
@@ -117,10 +123,12 @@ fn invalid_arguments_are_refused_with_a_remedy() {
 /// However many seeds fit into the time, the range that it names is the same hunt.
 #[test]
 fn a_hunt_with_a_time_limit_names_its_seeds() {
-    let hunt = |more: &[&str]| prints(0, &[&["hunt", "--time", "1s", "--jobs", "2"], more].concat());
+    let hunt =
+        |more: &[&str]| prints(0, &[&["hunt", "--time", "1s", "--jobs", "2"], more].concat());
     let limited = hunt(&["--seeds", "7..", "--time-limit", "300ms"]);
     let seeds = word_after(&limited, " seeds: ");
-    let count: u64 = word_after(&limited, "the time limit was reached after ").parse().expect("a number");
+    let count: u64 =
+        word_after(&limited, "the time limit was reached after ").parse().expect("a number");
     assert_eq!(seeds, format!("7..{}", 7 + count));
     let digest = |printed: &str| word_after(printed, "digest of all runs ").to_owned();
     assert_eq!(digest(&hunt(&["--seeds", seeds])), digest(&limited));

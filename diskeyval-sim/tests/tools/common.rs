@@ -26,7 +26,8 @@ pub(crate) fn prints(code: i32, arguments: &[&str]) -> String {
     printed
 }
 
-/// Returns the error of a command that refuses its input: it must be on stderr, with the exit code for that.
+/// Returns the error of a command that refuses its input: it must be on stderr, with the exit code
+/// for that.
 #[track_caller]
 pub(crate) fn refuses(arguments: &[&str]) -> String {
     let output = sim(arguments, "");

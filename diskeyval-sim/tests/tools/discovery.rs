@@ -38,24 +38,32 @@ fn the_schedule_of_a_seed_replays_its_run() {
 #[test]
 fn a_seed_has_the_faults_that_are_asked_for() {
     let wishes = |faults: &[Fault]| Wishes { faults: Some(faults.to_vec()), ..Wishes::default() };
-    let cuts = |faults: &[Fault]| count(&passes(&plan_of(FIRST, &wishes(faults))), "fault: power-cut");
+    let cuts =
+        |faults: &[Fault]| count(&passes(&plan_of(FIRST, &wishes(faults))), "fault: power-cut");
     assert!(cuts(&[Fault::PowerCut]) > 0);
     assert_eq!(cuts(&[]), 0);
 }
 
 #[test]
 fn a_run_has_a_page_and_a_history_with_the_nodes_that_come_later() {
-    let lines = "memory\ndiscovery scenario steady replicas 3 haste 10 after 0\n\
-        at 3s reschedule n1 for 100ms\nat 6s client 1 asks n1 set k0 within 2s\nat 7s client 1 asks n2 get k0 within 2s";
+    let lines = "memory\ndiscovery scenario steady replicas 3 haste 10 after 0\nat 3s reschedule \
+                 n1 for 100ms\nat 6s client 1 asks n1 set k0 within 2s\nat 7s client 1 asks n2 \
+                 get k0 within 2s";
     let [schedule, page, history] =
         ["schedule", "html", "jsonl"].map(|kind| scratch(&format!("discovery.{kind}")));
     fs::write(&schedule, parse(lines).expect("a schedule").to_string()).expect("it is written");
     let [schedule, page, history] =
         [&schedule, &page, &history].map(|file| file.to_str().expect("a plain path"));
     prints(0, &["replay", schedule, "--html", page, "--history", history]);
-    assert!(fs::read_to_string(page).expect("a page").contains("-n4"), "the new id is in the cluster");
+    assert!(
+        fs::read_to_string(page).expect("a page").contains("-n4"),
+        "the new id is in the cluster"
+    );
     let recorded = fs::read_to_string(history).expect("a history");
-    assert!(recorded.contains(r#""op":"get""#) && recorded.contains(r#""outcome":"ok""#), "{recorded}");
+    assert!(
+        recorded.contains(r#""op":"get""#) && recorded.contains(r#""outcome":"ok""#),
+        "{recorded}"
+    );
     prints(0, &["check", history]);
 }
 

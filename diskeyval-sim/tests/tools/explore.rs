@@ -1,4 +1,5 @@
-//! The explorer, as a library. `.ci/run` explores the ready-made scopes, and `.ci/release` lets it find mutants.
+//! The explorer, as a library. `.ci/run` explores the ready-made scopes, and `.ci/release` lets it
+//! find mutants.
 
 use std::time::Duration;
 
@@ -34,8 +35,10 @@ fn finished(scope: &Scope, bounds: &Bounds) -> Counts {
 #[test]
 fn each_ready_made_scope_passes_without_a_move() {
     for name in Scope::names() {
-        let counts =
-            finished(&Scope::named(name).expect("it is listed"), &Bounds { moves: 0, ..Bounds::default() });
+        let counts = finished(
+            &Scope::named(name).expect("it is listed"),
+            &Bounds { moves: 0, ..Bounds::default() },
+        );
         assert!(counts.runs == 1 && counts.states > 50, "{name}: {counts:?}");
     }
 }
@@ -77,11 +80,15 @@ fn a_violation_is_a_schedule_that_can_be_replayed_and_shrunk() {
 
 #[test]
 fn moves_have_names_in_a_schedule() {
-    let lines =
-        "at 120ms time-out n2 n2 group 0 for 0s strength 0\nat 300ms hold n1 n2 group 0 for 1ms strength 0\n";
-    let plan = Plan::parse(&format!("diskeyval schedule 1\nexact\nnoise 1\n{lines}")).expect("a schedule");
+    let lines = "at 120ms time-out n2 n2 group 0 for 0s strength 0\nat 300ms hold n1 n2 group 0 \
+                 for 1ms strength 0\n";
+    let plan =
+        Plan::parse(&format!("diskeyval schedule 1\nexact\nnoise 1\n{lines}")).expect("a schedule");
     let text = plan.to_string();
-    assert!(plan.setting.is_exact() && text.contains("noise 1\nexact\n") && text.ends_with(lines), "{text}");
+    assert!(
+        plan.setting.is_exact() && text.contains("noise 1\nexact\n") && text.ends_with(lines),
+        "{text}"
+    );
 }
 
 #[test]
@@ -97,7 +104,10 @@ fn a_short_timeout_changes_the_leader() {
     let frozen = "at 100ms freeze n1 n1 group 0 for 300ms strength 0";
     assert_eq!(leader(""), "n1");
     assert_eq!(leader(frozen), "n2");
-    assert_eq!(leader(&format!("{frozen}\nat 130ms time-out n3 n3 group 0 for 0s strength 0")), "n3");
+    assert_eq!(
+        leader(&format!("{frozen}\nat 130ms time-out n3 n3 group 0 for 0s strength 0")),
+        "n3"
+    );
     assert_eq!(
         leader(&format!("{frozen}\nat 110ms time-out n3 n3 group 0 for 0s strength 0")),
         "n2",

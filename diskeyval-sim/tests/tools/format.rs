@@ -1,5 +1,5 @@
-//! Tests the text format of histories: what is written can be read, and invalid lines are reported with their
-//! number and the reason.
+//! Tests the text format of histories: what is written can be read, and invalid lines are reported
+//! with their number and the reason.
 
 use diskeyval_sim::history::{Action, Outcome, Record};
 use diskeyval_sim::lines::{MAX_LINE, parse_line, read, to_line};
@@ -26,7 +26,8 @@ fn lines_have_the_documented_format() {
 
 #[test]
 fn fields_that_do_not_apply_are_optional() {
-    let line = br#" {"op":"get","outcome":"ok","result":"v","call":1,"return":1,"key":"k","client":1} "#;
+    let line =
+        br#" {"op":"get","outcome":"ok","result":"v","call":1,"return":1,"key":"k","client":1} "#;
     let Ok(Record::Operation(operation)) = parse_line(line) else { panic!("not read") };
     assert_eq!(operation.action, Action::Get { outcome: Outcome::Ok(Some("v".into())) });
 }
@@ -34,11 +35,17 @@ fn fields_that_do_not_apply_are_optional() {
 #[test]
 fn generated_histories_survive_writing_and_reading() {
     let records = history(&Plan { operations: 2000, ..Plan::default() });
-    let lines: Vec<String> = records.iter().map(|record| format!("{}\n\n", to_line(record))).collect();
+    let lines: Vec<String> =
+        records.iter().map(|record| format!("{}\n\n", to_line(record))).collect();
     let read = read(lines.concat().as_bytes()).expect("readable");
-    let operations =
-        read.operations().iter().map(|numbered| (numbered.line, Record::Operation(numbered.record.clone())));
-    let events = read.events().iter().map(|numbered| (numbered.line, Record::Event(numbered.record.clone())));
+    let operations = read
+        .operations()
+        .iter()
+        .map(|numbered| (numbered.line, Record::Operation(numbered.record.clone())));
+    let events = read
+        .events()
+        .iter()
+        .map(|numbered| (numbered.line, Record::Event(numbered.record.clone())));
     let mut back: Vec<(u64, Record)> = operations.chain(events).collect();
     back.sort_by_key(|(line, _)| *line);
     assert!(back.iter().map(|(line, _)| *line).eq((0..records.len() as u64).map(|at| 2 * at + 1)));
@@ -83,7 +90,10 @@ fn errors_name_line_reason_and_beginning() {
             r#"{"op":"get","key":"k","value":"v","client":1,"call":3,"return":4,"outcome":"ok","result":"v"}"#,
             "a get has no `value`",
         ),
-        (r#"{"op":"set","key":"k","value":null,"client":1,"call":3,"return":4,"outcome":"ok"}"#, "not null"),
+        (
+            r#"{"op":"set","key":"k","value":null,"client":1,"call":3,"return":4,"outcome":"ok"}"#,
+            "not null",
+        ),
         (
             r#"{"op":"set","key":"k","value":"v","expect":"w","client":1,"call":3,"return":4,"outcome":"ok"}"#,
             "a set has no `expect`",
@@ -127,15 +137,17 @@ fn a_line_that_is_too_long_is_refused() {
     assert!(parse_line(format!("{{\"op\":{deep}").as_bytes()).is_err());
 }
 
-/// A valid line with a few bytes changed, removed or duplicated is read or refused, without any other effect.
+/// A valid line with a few bytes changed, removed or duplicated is read or refused, without any
+/// other effect.
 #[test]
 fn damaged_lines_do_no_harm() {
     let mut chance = Chance::new(7);
     let lines: Vec<String> =
         history(&Plan { operations: 50, ..Plan::default() }).iter().map(to_line).collect();
     for _ in 0..50_000 {
-        let mut line =
-            lines[usize::try_from(chance.below(lines.len() as u64)).expect("small")].clone().into_bytes();
+        let mut line = lines[usize::try_from(chance.below(lines.len() as u64)).expect("small")]
+            .clone()
+            .into_bytes();
         for _ in 0..=chance.below(3) {
             let at = usize::try_from(chance.below(line.len() as u64)).expect("small");
             match chance.below(3) {

@@ -38,16 +38,17 @@ pub(crate) struct Plan {
     pub(crate) clients: u64,
     pub(crate) keys: u64,
     pub(crate) operations: u64,
-    /// Of a thousand operations, this many have an unknown outcome (half of these take effect), and this many
-    /// are refused.
+    /// Of a thousand operations, this many have an unknown outcome (half of these take effect), and
+    /// this many are refused.
     pub(crate) unknown: u64,
     pub(crate) refused: u64,
-    /// Of a thousand operations, this many are gets, deletes and compare-and-sets; the rest are sets.
+    /// Of a thousand operations, this many are gets, deletes and compare-and-sets; the rest are
+    /// sets.
     pub(crate) gets: u64,
     pub(crate) deletes: u64,
     pub(crate) swaps: u64,
-    /// The longest time between the call of an operation and its effect, and between its effect and its
-    /// return; and the longest pause between two operations of a client.
+    /// The longest time between the call of an operation and its effect, and between its effect and
+    /// its return; and the longest pause between two operations of a client.
     pub(crate) half: u64,
     pub(crate) pause: u64,
     /// The number of nodes that report events.
@@ -105,14 +106,19 @@ pub(crate) fn history(plan: &Plan) -> Vec<Record> {
         } else if kind < plan.gets + plan.deletes {
             Action::Delete { outcome: ended(unknown, refused, false) }
         } else if kind < plan.gets + plan.deletes + plan.swaps {
-            // The expected value is chosen when the operation takes effect, and is correct half of the time.
+            // The expected value is chosen when the operation takes effect, and is correct half of
+            // the time.
             let expect = chance.permille(500).then(|| format!("v{}", chance.below(number + 1)));
             let outcome = ended(unknown, refused, chance.permille(500));
             Action::CompareAndSet { expect, value: Some(value), outcome }
         } else {
             Action::Set { value, outcome: ended(unknown, refused, ()) }
         };
-        asked.push((effect, Operation { client, key, action, call, returned, revision: None }, takes_effect));
+        asked.push((
+            effect,
+            Operation { client, key, action, call, returned, revision: None },
+            takes_effect,
+        ));
     }
     asked.sort_by_key(|(effect, ..)| *effect);
     let mut store = Store { map: BTreeMap::new(), revision: 10, changes: Vec::new() };

@@ -1,8 +1,9 @@
-//! Checks the histories of the standard clients: the requests really overlap, some have an unknown outcome,
-//! and two independent checkers agree on them.
+//! Checks the histories of the standard clients: the requests really overlap, some have an unknown
+//! outcome, and two independent checkers agree on them.
 //!
-//! One checker observes the run and uses the committed log (`src/invariants/clients.rs`). It is fast, since
-//! it need not search for an order. The other has only the history, and searches (`src/linear.rs`).
+//! One checker observes the run and uses the committed log (`src/invariants/clients.rs`). It is
+//! fast, since it need not search for an order. The other has only the history, and searches
+//! (`src/linear.rs`).
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -15,10 +16,13 @@ use diskeyval_sim::{History, check};
 
 use crate::repeats::repeats;
 
-/// Some seeds with default options, except that no node forces a new cluster, so that there is one history.
+/// Some seeds with default options, except that no node forces a new cluster, so that there is one
+/// history.
 static RUNS: LazyLock<Vec<Ran>> = LazyLock::new(|| {
     let wanted = || Wanted { notes: None, history: true };
-    (0..30).map(|seed| run_seed(seed, &Wishes { whole: true, ..Wishes::default() }, wanted(), &[])).collect()
+    (0..30)
+        .map(|seed| run_seed(seed, &Wishes { whole: true, ..Wishes::default() }, wanted(), &[]))
+        .collect()
 });
 
 fn operations(ran: &Ran) -> impl Iterator<Item = &Operation> {
@@ -45,7 +49,9 @@ fn is_unknown(operation: &Operation) -> bool {
     match &operation.action {
         Action::Set { outcome, .. } => *outcome == Outcome::Unknown,
         Action::Get { .. } => false,
-        Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => *outcome == Outcome::Unknown,
+        Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => {
+            *outcome == Outcome::Unknown
+        }
     }
 }
 
@@ -54,7 +60,11 @@ fn standard_histories_are_concurrent_with_some_unknown_outcomes() {
     let concurrent = RUNS.iter().filter(|ran| most_in_flight(ran) >= 4).count();
     let doubtful = RUNS.iter().filter(|ran| operations(ran).any(is_unknown)).count();
     assert!(concurrent * 10 >= RUNS.len() * 9, "{concurrent} of {} are concurrent", RUNS.len());
-    assert!(doubtful * 2 >= RUNS.len(), "{doubtful} of {} have outcomes that are unknown", RUNS.len());
+    assert!(
+        doubtful * 2 >= RUNS.len(),
+        "{doubtful} of {} have outcomes that are unknown",
+        RUNS.len()
+    );
     let (asked, unknown): (u64, u64) =
         (RUNS.iter().map(|ran| ran.asked).sum(), RUNS.iter().map(|ran| ran.unknown).sum());
     assert!(asked / 50 < unknown + 1 && unknown < asked / 2, "{unknown} of {asked} are unknown");
@@ -64,19 +74,25 @@ fn standard_histories_are_concurrent_with_some_unknown_outcomes() {
 fn both_checkers_accept_standard_histories() {
     let mut silent = 0;
     for (seed, ran) in RUNS.iter().enumerate() {
-        // The checkers of the run have used the log, step by step, and the search was done at the end.
+        // The checkers of the run have used the log, step by step, and the search was done at the
+        // end.
         assert_eq!(ran.violation, None, "seed {seed}");
         let report = check(ran.history.as_ref().expect("it was wanted"));
         assert!(report.is_clean(), "seed {seed}: {report}");
-        assert!(report.undecided.is_empty(), "seed {seed}: a search that gives up judges nothing: {report}");
+        assert!(
+            report.undecided.is_empty(),
+            "seed {seed}: a search that gives up judges nothing: {report}"
+        );
         assert!(report.operations > 0, "seed {seed}: {report}");
         silent += usize::from(report.events == 0);
     }
-    // In one of three runs, no program watches for changes. And if all clocks stop, nothing is committed.
+    // In one of three runs, no program watches for changes. And if all clocks stop, nothing is
+    // committed.
     assert!(silent * 2 <= RUNS.len(), "no change was reported in {silent} of {} runs", RUNS.len());
 }
 
-/// A search that accepts everything would be worthless, so it must find a single answer that was changed.
+/// A search that accepts everything would be worthless, so it must find a single answer that was
+/// changed.
 #[test]
 fn the_search_needs_no_log_to_find_a_wrong_answer() {
     let mut changed = 0;
@@ -84,8 +100,9 @@ fn the_search_needs_no_log_to_find_a_wrong_answer() {
         let mut records: Vec<_> = ran.history.iter().flat_map(History::records).collect();
         // Changes a read of a key that was written and never deleted: it now finds nothing.
         let removes = |key: &str| {
-            operations(ran)
-                .any(|operation| operation.key == key && matches!(operation.action, Action::Delete { .. }))
+            operations(ran).any(|operation| {
+                operation.key == key && matches!(operation.action, Action::Delete { .. })
+            })
         };
         let read = records.iter_mut().rev().find_map(|record| match record {
             diskeyval_sim::history::Record::Operation(read)
@@ -120,8 +137,14 @@ fn the_search_needs_no_log_to_find_a_wrong_answer() {
 fn a_hunt_can_check_all_histories() {
     let wishes = Wishes { hostile: Some(core::time::Duration::from_secs(3)), ..Wishes::default() };
     let (first, seeds) = repeats((1, 3), (100, 60));
-    let quarry =
-        Quarry { seeds: first..first + seeds, wishes, jobs: 2, enough: 1, searched: 1, off: Vec::new() };
+    let quarry = Quarry {
+        seeds: first..first + seeds,
+        wishes,
+        jobs: 2,
+        enough: 1,
+        searched: 1,
+        off: Vec::new(),
+    };
     let all = hunt(&quarry, &|_| true);
     let none = hunt(&Quarry { searched: 0, ..quarry }, &|_| true);
     assert_eq!((all.failed, all.seeds), (Vec::new(), seeds));

@@ -1,4 +1,5 @@
-//! Tests of the simulator itself: its command, checkers, explorer and pictures. They run only by name: `cargo test-all --test tools`.
+//! Tests of the simulator itself: its command, checkers, explorer and pictures. They run only by
+//! name: `cargo test-all --test tools`.
 
 mod broken;
 mod builder;

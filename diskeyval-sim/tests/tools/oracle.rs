@@ -1,5 +1,5 @@
-//! Compares the checker with a second one that is too simple to be wrong: it tries every order. The two share
-//! only the format of a history.
+//! Compares the checker with a second one that is too simple to be wrong: it tries every order. The
+//! two share only the format of a history.
 
 use diskeyval_sim::history::{Action, Operation, Outcome};
 use diskeyval_sim::internal::choice::{Choices, for_all};
@@ -7,7 +7,8 @@ use diskeyval_sim::internal::linear::{Budget, Verdict, check};
 
 use crate::generate::Chance;
 
-/// Returns whether some order explains the operations that are not placed yet, if the key now has this value.
+/// Returns whether some order explains the operations that are not placed yet, if the key now has
+/// this value.
 fn some_order(operations: &[Operation], placed: u32, value: Option<&str>) -> bool {
     let is_placed = |at: usize| placed & (1 << at) != 0;
     let must = |operation: &Operation| match &operation.action {
@@ -24,7 +25,8 @@ fn some_order(operations: &[Operation], placed: u32, value: Option<&str>) -> boo
     open().any(|at| {
         let next = &operations[at];
         let overdue = |other: usize| {
-            must(&operations[other]) && operations[other].returned.is_some_and(|end| end < next.call)
+            must(&operations[other])
+                && operations[other].returned.is_some_and(|end| end < next.call)
         };
         if open().any(overdue) {
             return false;
@@ -37,7 +39,9 @@ fn some_order(operations: &[Operation], placed: u32, value: Option<&str>) -> boo
             Action::Set { value, .. } => Some(value.as_str()),
             Action::Get { outcome: Outcome::Ok(read) } if read.as_deref() != value => return false,
             Action::Get { .. } => value,
-            Action::Delete { outcome: Outcome::Ok(found) } if *found != value.is_some() => return false,
+            Action::Delete { outcome: Outcome::Ok(found) } if *found != value.is_some() => {
+                return false;
+            }
             Action::Delete { .. } => None,
             Action::CompareAndSet { expect, value: new, outcome } => {
                 let fits = expect.as_deref() == value;
@@ -123,8 +127,8 @@ fn agree(operations: &[Operation], which: u64) -> bool {
         }
         Verdict::Violated(window) => {
             assert!(!expected, "history {which}: an order explains this:{}", tell(operations));
-            // The reported operations cannot be explained by themselves, if those that were not answered yet
-            // have an unknown outcome.
+            // The reported operations cannot be explained by themselves, if those that were not
+            // answered yet have an unknown outcome.
             let end = operations[window.culprit].returned;
             let shown: Vec<Operation> =
                 window.operations.iter().map(|&at| as_known_at(end, &operations[at])).collect();
@@ -154,8 +158,8 @@ fn agrees_with_trying_every_order_of_random_histories() {
     assert!(explained > 10_000 && violated > 10_000, "{explained} explained, {violated} violated");
 }
 
-/// Returns the times of calls and returns, in every way in which operations can overlap: in each step, an
-/// operation is called, or one that is in progress is answered.
+/// Returns the times of calls and returns, in every way in which operations can overlap: in each
+/// step, an operation is called, or one that is in progress is answered.
 fn times(choices: &mut Choices<'_>, count: usize) -> Vec<(u64, u64)> {
     let (mut times, mut open) = (Vec::<(u64, u64)>::new(), Vec::<usize>::new());
     for now in 0..2 * count as u64 {
@@ -174,12 +178,13 @@ fn times(choices: &mut Choices<'_>, count: usize) -> Vec<(u64, u64)> {
     times
 }
 
-/// Returns any operation with any answer, if there are this many writes. The values are `v0`, `v1`, … by
-/// their writers.
+/// Returns any operation with any answer, if there are this many writes. The values are `v0`, `v1`,
+/// … by their writers.
 fn any_action(choices: &mut Choices<'_>, at: usize, count: usize) -> Action {
     let value = |at: usize| format!("v{at}");
     let some_value = |choices: &mut Choices<'_>| match choices.place(count) {
-        // No operation reads the value that it writes itself, so this choice stands for an absent key.
+        // No operation reads the value that it writes itself, so this choice stands for an absent
+        // key.
         other if other == at => None,
         other => Some(value(other)),
     };
@@ -199,8 +204,8 @@ const SET_ENDS: [Outcome<()>; 3] = [Outcome::Ok(()), Outcome::Refused, Outcome::
 const CHANGE_ENDS: [Outcome<bool>; 4] =
     [Outcome::Ok(true), Outcome::Ok(false), Outcome::Refused, Outcome::Unknown];
 
-/// Checks all histories of up to three operations, not only some: each way to overlap, each operation, each
-/// outcome.
+/// Checks all histories of up to three operations, not only some: each way to overlap, each
+/// operation, each outcome.
 #[test]
 fn agrees_with_trying_every_order_of_every_small_history() {
     let (mut explained, mut violated) = (0u64, 0u64);
@@ -223,8 +228,8 @@ fn agrees_with_trying_every_order_of_every_small_history() {
             }
         })
     };
-    // There are 1, 3 and 15 ways to overlap; and 3 sets, 4 deletes, and for each value that is found 1 get
-    // and 4 swaps.
+    // There are 1, 3 and 15 ways to overlap; and 3 sets, 4 deletes, and for each value that is
+    // found 1 get and 4 swaps.
     assert_eq!(count_all(1), 3 + 4 + 1 + 4);
     assert_eq!(count_all(2), 3 * (3 + 4 + 2 + 8u64).pow(2));
     assert_eq!(count_all(3), 15 * (3 + 4 + 3 + 12u64).pow(3));
@@ -238,7 +243,9 @@ fn as_known_at(end: Option<u64>, operation: &Operation) -> Operation {
         match &mut known.action {
             Action::Set { outcome, .. } => *outcome = Outcome::Unknown,
             Action::Get { outcome } => *outcome = Outcome::Unknown,
-            Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => *outcome = Outcome::Unknown,
+            Action::Delete { outcome } | Action::CompareAndSet { outcome, .. } => {
+                *outcome = Outcome::Unknown
+            }
         }
     }
     known

@@ -1,7 +1,9 @@
-//! Opens the picture of a run in a real browser, since nothing else shows an error in the page's script.
+//! Opens the picture of a run in a real browser, since nothing else shows an error in the page's
+//! script.
 //!
-//! Needs Chromium (`$CHROMIUM`, the path, or what Playwright has installed). Without it, these tests print a
-//! note and are skipped. `PICTURES=folder` keeps the pages, and takes a screenshot of each.
+//! Needs Chromium (`$CHROMIUM`, the path, or what Playwright has installed). Without it, these
+//! tests print a note and are skipped. `PICTURES=folder` keeps the pages, and takes a screenshot of
+//! each.
 
 mod page;
 
@@ -38,7 +40,9 @@ fn notes(nodes: usize, count: usize) -> Vec<Note> {
     let is_lively = |notes: &Vec<Note>| {
         let has = |what: fn(&What) -> bool| notes.iter().filter(|note| what(&note.what)).count();
         let sent = has(|what| matches!(what, What::Send { .. }));
-        notes.len() == count && sent > count / 5 && has(|what| matches!(what, What::Block { .. })) > 0
+        notes.len() == count
+            && sent > count / 5
+            && has(|what| matches!(what, What::Block { .. })) > 0
     };
     (0..).map(run).find(is_lively).expect("there are many seeds")
 }
@@ -71,7 +75,9 @@ fn a_run_with_a_violation_opens_at_it() {
 #[test]
 fn the_whole_run_can_be_shown_to_scale() {
     let notes = violated(3, 5_000);
-    let Some(drawn) = look("three-whole", "#axis=true&routine&disk=1&whole=1", 3, &notes) else { return };
+    let Some(drawn) = look("three-whole", "#axis=true&routine&disk=1&whole=1", 3, &notes) else {
+        return;
+    };
     assert_eq!(number(&drawn, "rows"), notes.len(), "nothing is hidden");
     assert_eq!(drawn["axis"], "true");
     assert!(number(&drawn, "arrows") > 500, "{drawn:?}");
@@ -121,13 +127,21 @@ fn a_very_long_run_is_drawn_in_time() {
 
 #[test]
 fn untrusted_text_is_shown_as_text() {
-    let evil = "</script><script>document.body.dataset.evil='1'</script> {{script}} <!-- \" ' \u{2028} \u{202e} \0 \\ ";
+    let evil = "</script><script>document.body.dataset.evil='1'</script> {{script}} <!-- \" ' \
+                \u{2028} \u{202e} \0 \\ ";
     let notes: Vec<Note> = [
         What::Start { node: 0, life: 1 },
         What::Role { node: 0, role: RaftRole::Leader, term: Term(1) },
         What::Phase { text: evil.into() },
         What::Disturb { nodes: vec![0, 1], text: evil.into() },
-        What::Send { word: 1, from: 0, to: 1, kind: "later-kind", routine: false, text: evil.into() },
+        What::Send {
+            word: 1,
+            from: 0,
+            to: 1,
+            kind: "later-kind",
+            routine: false,
+            text: evil.into(),
+        },
         What::Ask { client: 1, ticket: 1, node: 0, text: evil.into() },
         What::Answer { ticket: 1, node: 0, text: evil.into() },
         // These notes refer to nothing.
@@ -175,7 +189,8 @@ fn number(drawn: &BTreeMap<String, String>, what: &str) -> usize {
     drawn[what].parse().expect("a number")
 }
 
-/// Opens the picture of a run. Returns the numbers that its script reports; `None` if there is no browser.
+/// Opens the picture of a run. Returns the numbers that its script reports; `None` if there is no
+/// browser.
 fn look(name: &str, hash: &str, nodes: usize, notes: &[Note]) -> Option<BTreeMap<String, String>> {
     look_after(name, hash, nodes, notes, "")
 }
@@ -197,8 +212,10 @@ fn look_after(
 ) -> Option<BTreeMap<String, String>> {
     let Some(browser) = browser() else {
         // Rust shows the output of `eprintln!` only for failed tests.
-        let _ =
-            writeln!(std::io::stderr(), "SKIPPED: no Chromium, so the picture `{name}` was not looked at");
+        let _ = writeln!(
+            std::io::stderr(),
+            "SKIPPED: no Chromium, so the picture `{name}` was not looked at"
+        );
         return None;
     };
     let violation = notes.iter().rev().find_map(|note| match &note.what {
@@ -212,9 +229,9 @@ fn look_after(
         verdict: violation.map_or(Verdict::Passed, Verdict::Failed),
     };
     let kept = env::var_os("PICTURES").map(PathBuf::from);
-    let folder = kept
-        .clone()
-        .unwrap_or_else(|| env::temp_dir().join(format!("diskeyval-{}-{name}", std::process::id())));
+    let folder = kept.clone().unwrap_or_else(|| {
+        env::temp_dir().join(format!("diskeyval-{}-{name}", std::process::id()))
+    });
     fs::create_dir_all(&folder).expect("a folder");
     let page = folder.join(format!("{name}.html"));
     fs::write(&page, draw(&title, nodes, notes).replace("</body>", &format!("{script}</body>")))
@@ -243,7 +260,10 @@ fn look_after(
     if kept.is_some() {
         let to = |dark| folder.join(format!("{name}{dark}.png")).display().to_string();
         chromium(&[&format!("--screenshot={}", to(""))]);
-        chromium(&["--blink-settings=preferredColorScheme=0", &format!("--screenshot={}", to("-dark"))]);
+        chromium(&[
+            "--blink-settings=preferredColorScheme=0",
+            &format!("--screenshot={}", to("-dark")),
+        ]);
     }
     let _ = fs::remove_dir_all(&profile);
     if kept.is_none() {
@@ -257,10 +277,14 @@ fn look_after(
         .and_then(|(_, rest)| rest.split_once('>'))
         .map(|(tag, _)| tag)
         .unwrap_or_default();
-    assert!(script.is_empty() || body.contains("data-used"), "the test's script failed: <body{body}>");
+    assert!(
+        script.is_empty() || body.contains("data-used"),
+        "the test's script failed: <body{body}>"
+    );
     assert!(!body.contains("data-evil"), "a text was run as a script: {body}");
-    let (_, drawn) =
-        body.split_once("data-drawn=\"").unwrap_or_else(|| panic!("the script failed: <body{body}>"));
+    let (_, drawn) = body
+        .split_once("data-drawn=\"")
+        .unwrap_or_else(|| panic!("the script failed: <body{body}>"));
     let (drawn, _) = drawn.split_once('"').expect("an attribute ends");
     assert!(!body.contains("data-failed"), "the script failed: <body{body}>");
     let pairs = drawn.split(' ').filter_map(|pair| pair.split_once('='));
@@ -282,7 +306,8 @@ fn browser() -> Option<PathBuf> {
     ];
     let path = env::var_os("PATH").unwrap_or_default();
     let on_path = env::split_paths(&path).flat_map(|folder| names.map(|name| folder.join(name)));
-    let folder = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+    let folder =
+        |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
     let home = env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
     let installed = folder(&home.join(".cache/ms-playwright")).flat_map(|version| {
         ["chrome-linux/chrome", "chrome-linux/headless_shell"].map(|file| version.join(file))

@@ -23,7 +23,13 @@ fn delete(found: bool, call: u64, end: u64) -> Operation {
     operation(Action::Delete { outcome: Outcome::Ok(found) }, call, end)
 }
 
-fn cas(expect: Option<&str>, value: &str, outcome: Outcome<bool>, call: u64, end: u64) -> Operation {
+fn cas(
+    expect: Option<&str>,
+    value: &str,
+    outcome: Outcome<bool>,
+    call: u64,
+    end: u64,
+) -> Operation {
     let (expect, value) = (expect.map(str::to_owned), Some(value.into()));
     operation(Action::CompareAndSet { expect, value, outcome }, call, end)
 }
@@ -36,7 +42,10 @@ fn event(node: &str, value: Option<&str>, revision: u64) -> Event {
     Event { node: node.into(), key: "k".into(), value: value.map(str::to_owned), revision, at: 0 }
 }
 
-fn judge(operations: impl IntoIterator<Item = Operation>, events: impl IntoIterator<Item = Event>) -> Report {
+fn judge(
+    operations: impl IntoIterator<Item = Operation>,
+    events: impl IntoIterator<Item = Event>,
+) -> Report {
     let operations = operations.into_iter().map(Record::Operation);
     check(&operations.chain(events.into_iter().map(Record::Event)).collect())
 }
@@ -72,7 +81,8 @@ fn an_empty_history_is_correct() {
 #[test]
 fn reads_find_the_latest_write() {
     keeps([set("a", OK, 0, 1), set("b", OK, 2, 3), get(Some("b"), 4, 5)], []);
-    // Both values are possible while the write is in progress, but not the older one after the newer one.
+    // Both values are possible while the write is in progress, but not the older one after the
+    // newer one.
     keeps([set("a", OK, 0, 1), set("b", OK, 2, 9), get(Some("a"), 3, 4), get(Some("b"), 5, 6)], []);
     let report = breaks(
         &[Rule::NotLinearizable],
@@ -94,10 +104,15 @@ fn the_window_has_only_relevant_operations() {
     operations.extend([set("later", OK, 2000, 2001), get(Some("later"), 2002, 2003)]);
     let report = breaks(&[Rule::NotLinearizable], operations, []);
     let told = report.to_string();
-    assert!(told.contains("not linearizable, key \"k\": no order explains these 3 operations"), "{told}");
+    assert!(
+        told.contains("not linearizable, key \"k\": no order explains these 3 operations"),
+        "{told}"
+    );
     assert!(told.contains("all 100 had an explanation"), "{told}");
     assert!(
-        told.contains("line 81: [0.000000400 .. 0.000000401] client 1: set \"k\" = \"v40\" -> ok\n"),
+        told.contains(
+            "line 81: [0.000000400 .. 0.000000401] client 1: set \"k\" = \"v40\" -> ok\n"
+        ),
         "{told}"
     );
     assert!(told.contains("get \"k\" -> \"v40\"  <- has no explanation"), "{told}");
@@ -105,8 +120,8 @@ fn the_window_has_only_relevant_operations() {
 
 #[test]
 fn the_window_includes_operations_that_could_explain_it() {
-    // Three deletes found a value, but there were only two writes, one of them with an unknown outcome.
-    // Without that one, a single delete would seem to be wrong.
+    // Three deletes found a value, but there were only two writes, one of them with an unknown
+    // outcome. Without that one, a single delete would seem to be wrong.
     let doubtful = Operation { returned: None, ..set("x", Outcome::Unknown, 0, 0) };
     let removals = [delete(true, 2, 3), delete(true, 4, 5), delete(true, 6, 7)];
     keeps([set("a", OK, 0, 1), doubtful.clone()].into_iter().chain(removals[..2].to_vec()), []);
@@ -135,7 +150,8 @@ fn an_unknown_write_may_take_effect_late_or_never_but_not_twice() {
     let doubtful = || Operation { returned: None, ..set("x", Outcome::Unknown, 0, 0) };
     keeps([doubtful(), get(None, 10, 11), get(Some("x"), 20, 21)], []);
     keeps([doubtful(), get(None, 10, 11), set("a", OK, 12, 13), get(Some("a"), 20, 21)], []);
-    let again = [get(Some("x"), 2, 3), set("a", OK, 4, 5), get(Some("a"), 6, 7), get(Some("x"), 8, 9)];
+    let again =
+        [get(Some("x"), 2, 3), set("a", OK, 4, 5), get(Some("a"), 6, 7), get(Some("x"), 8, 9)];
     breaks(&[Rule::NotLinearizable], again.into_iter().chain([doubtful()]), []);
     // A chain of unknown outcomes: x, then y from x, then a read of y.
     let chained = Operation { returned: None, ..cas(Some("x"), "y", Outcome::Unknown, 0, 0) };
@@ -146,9 +162,14 @@ fn an_unknown_write_may_take_effect_late_or_never_but_not_twice() {
 #[test]
 fn phantom_read() {
     breaks(&[Rule::PhantomRead], [set("a", OK, 0, 1), get(Some("z"), 2, 3)], []);
-    breaks(&[Rule::PhantomRead], [cas(Some("z"), "a", Outcome::Ok(true), 2, 3), get(Some("a"), 4, 5)], []);
+    breaks(
+        &[Rule::PhantomRead],
+        [cas(Some("z"), "a", Outcome::Ok(true), 2, 3), get(Some("a"), 4, 5)],
+        [],
+    );
     // One violation does not hide another.
-    let stale = [set("a", OK, 0, 1), set("b", OK, 2, 3), get(Some("z"), 4, 5), get(Some("a"), 6, 7)];
+    let stale =
+        [set("a", OK, 0, 1), set("b", OK, 2, 3), get(Some("z"), 4, 5), get(Some("a"), 6, 7)];
     let report = breaks(&[Rule::NotLinearizable, Rule::PhantomRead], stale, []);
     assert_eq!(report.stale.len(), 1);
 }
@@ -176,7 +197,8 @@ fn stale_read_by_revisions() {
     let written = || [at(5, set("a", OK, 0, 1)), at(7, set("b", OK, 2, 4))];
     keeps(written().into_iter().chain([at(7, get(Some("b"), 5, 6))]), []);
     keeps(written().into_iter().chain([at(5, get(Some("a"), 3, 6))]), []);
-    let report = breaks(&[Rule::StaleRead], written().into_iter().chain([at(5, get(Some("a"), 5, 6))]), []);
+    let report =
+        breaks(&[Rule::StaleRead], written().into_iter().chain([at(5, get(Some("a"), 5, 6))]), []);
     assert!(report.to_string().contains("revision 5 was read after revision 7 was there already"));
     // An operation that changed nothing and found nothing is ignored.
     keeps(written().into_iter().chain([at(1, cas(None, "c", Outcome::Ok(false), 5, 6))]), []);
@@ -204,8 +226,8 @@ fn duplicated_write() {
     let twice = [event("n", Some("a"), 1), event("n", Some("b"), 2), event("n", Some("a"), 3)];
     let report = breaks(&[Rule::DuplicatedWrite, Rule::NotLinearizable], seen, twice);
     assert_eq!((report.duplicated.len(), report.stale.len(), report.others.len()), (1, 0, 1));
-    // If nodes report it at different revisions, that proves it, too. If both report one revision, they
-    // disagree.
+    // If nodes report it at different revisions, that proves it, too. If both report one revision,
+    // they disagree.
     breaks(
         &[Rule::DuplicatedWrite],
         [set("a", OK, 0, 1)],
@@ -216,21 +238,25 @@ fn duplicated_write() {
     let events = [("a", 1), ("", 2), ("b", 3), ("", 4)];
     keeps(
         removals,
-        events.map(|(value, revision)| event("n", Some(value).filter(|value| !value.is_empty()), revision)),
+        events.map(|(value, revision)| {
+            event("n", Some(value).filter(|value| !value.is_empty()), revision)
+        }),
     );
 }
 
 #[test]
 fn lost_write() {
     let writes = || [set("a", OK, 0, 1), set("b", OK, 2, 3), set("c", OK, 4, 5)];
-    let all = |node| [event(node, Some("a"), 1), event(node, Some("b"), 2), event(node, Some("c"), 3)];
+    let all =
+        |node| [event(node, Some("a"), 1), event(node, Some("b"), 2), event(node, Some("c"), 3)];
     let [a, b, c] = all("n");
     keeps(writes(), all("n"));
     // A stream may begin late and end early.
     keeps(writes(), [a.clone(), b.clone()]);
     keeps(writes(), [b.clone(), c.clone()]);
     keeps(writes(), all("m").into_iter().chain([b.clone()]));
-    // But it must have no gap, whether or not the revision is known from other nodes or from the client.
+    // But it must have no gap, whether or not the revision is known from other nodes or from the
+    // client.
     let hole = || [a.clone(), c.clone()];
     let report = breaks(&[Rule::LostWrite], writes(), hole());
     assert_eq!(report.lost.len(), 1);
@@ -277,7 +303,8 @@ fn events_in_order_and_the_same_everywhere() {
 #[test]
 fn a_batch_changes_several_keys_at_one_revision() {
     let other = |operation: Operation| Operation { key: "other".into(), ..operation };
-    let writes = || [set("a", OK, 0, 1), other(set("b", OK, 0, 1)), set("c", OK, 2, 3), set("d", OK, 4, 5)];
+    let writes =
+        || [set("a", OK, 0, 1), other(set("b", OK, 0, 1)), set("c", OK, 2, 3), set("d", OK, 4, 5)];
     let batch = |node: &str| {
         let of_other = Event { key: "other".into(), ..event(node, Some("b"), 2) };
         [event(node, Some("a"), 2), of_other, event(node, Some("c"), 3), event(node, Some("d"), 4)]
@@ -285,7 +312,11 @@ fn a_batch_changes_several_keys_at_one_revision() {
     let before = |node: &str| Event { key: "before".into(), ..event(node, None, 1) };
     let all = || [before("n"), before("m")].into_iter().chain(batch("n")).chain(batch("m"));
     keeps(writes(), all());
-    breaks(&[Rule::LostWrite], writes(), all().filter(|event| event.node != "m" || event.key != "other"));
+    breaks(
+        &[Rule::LostWrite],
+        writes(),
+        all().filter(|event| event.node != "m" || event.key != "other"),
+    );
     let twice = Event { key: "other".into(), ..event("m", Some("b"), 2) };
     breaks(&[Rule::EventOrder], writes(), all().take(8).chain([twice]));
 }
@@ -296,10 +327,20 @@ fn a_write_can_be_overwritten_in_its_own_batch() {
     let other = Operation { key: "other".into(), ..set("o", OK, 5, 9) };
     let rest = || [set("x", OK, 0, 1), set("y", OK, 20, 21), other.clone()];
     let of_other = Event { key: "other".into(), ..event("n", Some("o"), 2) };
-    let events =
-        || [event("n", Some("x"), 1), event("n", Some("b"), 2), of_other.clone(), event("n", Some("y"), 3)];
+    let events = || {
+        [
+            event("n", Some("x"), 1),
+            event("n", Some("b"), 2),
+            of_other.clone(),
+            event("n", Some("y"), 3),
+        ]
+    };
     keeps(rest().into_iter().chain([set("a", OK, 5, 9), set("b", OK, 6, 8)]), events());
-    breaks(&[Rule::LostWrite], rest().into_iter().chain([set("a", OK, 5, 6), set("b", OK, 8, 9)]), events());
+    breaks(
+        &[Rule::LostWrite],
+        rest().into_iter().chain([set("a", OK, 5, 6), set("b", OK, 8, 9)]),
+        events(),
+    );
 }
 
 #[test]
@@ -328,13 +369,20 @@ fn keys_do_not_mix() {
 
 #[test]
 fn hundreds_of_writes_without_effect_are_explained() {
-    let doubtful = |n: u64| Operation { returned: None, ..set(&format!("u{n}"), Outcome::Unknown, n, n) };
+    let doubtful =
+        |n: u64| Operation { returned: None, ..set(&format!("u{n}"), Outcome::Unknown, n, n) };
     let mut operations: Vec<Operation> = (0..500).map(doubtful).collect();
     for n in 0..500 {
         let value = format!("v{n}");
         operations.push(set(&value, OK, 1000 + 10 * n, 1005 + 10 * n));
         operations.push(get(Some(&value), 1006 + 10 * n, 1007 + 10 * n));
-        operations.push(cas(Some(&value), "w", Outcome::Ok(n % 2 == 0), 1008 + 10 * n, 1009 + 10 * n));
+        operations.push(cas(
+            Some(&value),
+            "w",
+            Outcome::Ok(n % 2 == 0),
+            1008 + 10 * n,
+            1009 + 10 * n,
+        ));
     }
     keeps(operations.clone(), []);
     operations.push(get(Some("v7"), 9000, 9001));

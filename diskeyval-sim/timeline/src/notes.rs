@@ -81,18 +81,29 @@ impl fmt::Display for Note {
 
 impl Note {
     /// Writes its line, with other names of the nodes.
-    pub(crate) fn write(&self, f: &mut dyn fmt::Write, name: &dyn Fn(usize) -> String) -> fmt::Result {
+    pub(crate) fn write(
+        &self,
+        f: &mut dyn fmt::Write,
+        name: &dyn Fn(usize) -> String,
+    ) -> fmt::Result {
         write!(f, "{:>12} ", self.at.to_string())?;
         match &self.what {
             What::Start { node, life } => write!(f, "{}    starts (run {life})", name(*node)),
             What::Crash { node, wiped } => {
-                write!(f, "{}    crashes{}", name(*node), if *wiped { ", and loses its disk" } else { "" })
+                write!(
+                    f,
+                    "{}    crashes{}",
+                    name(*node),
+                    if *wiped { ", and loses its disk" } else { "" }
+                )
             }
             What::Freeze { node } => write!(f, "{}    is paused", name(*node)),
             What::Thaw { node } => write!(f, "{}    continues", name(*node)),
             What::Block { from, to } => write!(f, "{}-|{} nothing passes", name(*from), name(*to)),
             What::Unblock { from, to } => write!(f, "{}->{} passes again", name(*from), name(*to)),
-            What::Cut { one, other } => write!(f, "{}-x-{} connections break", name(*one), name(*other)),
+            What::Cut { one, other } => {
+                write!(f, "{}-x-{} connections break", name(*one), name(*other))
+            }
             What::Disturb { text, .. } => write!(f, "**    {text}"),
             What::Role { node, role, term } => write!(f, "{}    is {role} t{term}", name(*node)),
             What::Send { word, from, to, text, .. } => {
@@ -101,7 +112,9 @@ impl Note {
             What::Arrive { word } => write!(f, "      w{word} arrives"),
             What::Lose { word } => write!(f, "      w{word} is lost"),
             What::Disk { node, text } => write!(f, "{}    {text}", name(*node)),
-            What::Store { node, record, text } => write!(f, "{}    writes {text} (r{record})", name(*node)),
+            What::Store { node, record, text } => {
+                write!(f, "{}    writes {text} (r{record})", name(*node))
+            }
             What::Durable { node, record } => {
                 write!(f, "{}    has synced up to r{record}", name(*node))
             }
@@ -109,12 +122,16 @@ impl Note {
             What::Ask { client, ticket, node, text } => {
                 write!(f, "c{client}->{} {text} (#{ticket})", name(*node))
             }
-            What::Answer { ticket, node, text } => write!(f, "{}    answers #{ticket}: {text}", name(*node)),
+            What::Answer { ticket, node, text } => {
+                write!(f, "{}    answers #{ticket}: {text}", name(*node))
+            }
             What::Client { client, text } => write!(f, "c{client} {text}"),
             What::Event { node, text } => write!(f, "{}    {text}", name(*node)),
             What::Halt { node, text } => write!(f, "{}    halts: {text}", name(*node)),
             What::Phase { text } => write!(f, "==    {text}"),
-            What::Violation { rule, text, .. } => write!(f, "!!    {rule}: {}", text.replace('\n', " ")),
+            What::Violation { rule, text, .. } => {
+                write!(f, "!!    {rule}: {}", text.replace('\n', " "))
+            }
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Draws a run as a self-contained HTML page, which needs no network.
 //!
-//! Time goes down, each node has a lane, and messages are arrows between them. This module only embeds the
-//! events as data. The scripts in the folder `picture`, which run in the browser, draw them.
+//! Time goes down, each node has a lane, and messages are arrows between them. This module only
+//! embeds the events as data. The scripts in the folder `picture`, which run in the browser, draw
+//! them.
 
 mod data;
 pub(crate) mod escape;
@@ -109,16 +110,19 @@ fn page(title: String, header: String, data: String) -> String {
     )
 }
 
-/// Fills the placeholders of the template. Inserted text is not searched for placeholders, since keys may
-/// look like them.
+/// Fills the placeholders of the template. Inserted text is not searched for placeholders, since
+/// keys may look like them.
 fn fill(template: &str, parts: &[(&str, String)]) -> String {
-    let mut page =
-        String::with_capacity(template.len() + parts.iter().map(|(_, part)| part.len()).sum::<usize>());
+    let mut page = String::with_capacity(
+        template.len() + parts.iter().map(|(_, part)| part.len()).sum::<usize>(),
+    );
     let mut rest = template;
     while let Some((before, after)) = rest.split_once("{{") {
         let (name, after) = after.split_once("}}").expect("a place in the template ends");
-        let (_, part) =
-            parts.iter().find(|(known, _)| *known == name).expect("a place in the template has a part");
+        let (_, part) = parts
+            .iter()
+            .find(|(known, _)| *known == name)
+            .expect("a place in the template has a part");
         page.push_str(before);
         page.push_str(part);
         rest = after;

@@ -3,7 +3,8 @@
 use core::fmt;
 use core::time::Duration;
 
-/// A simulated time: nanoseconds since the beginning of the run. Nodes do not see it: each has its own clock.
+/// A simulated time: nanoseconds since the beginning of the run. Nodes do not see it: each has its
+/// own clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(pub u64);
 

@@ -1,7 +1,9 @@
-//! Joins the flight recordings of several nodes, and says what happened: faults, elections and slow requests.
+//! Joins the flight recordings of several nodes, and says what happened: faults, elections and slow
+//! requests.
 //!
-//! Clocks of machines differ, so the recordings are joined by the messages that the nodes sent each other (`join.rs`).
-//! `incidents.rs` finds the faults, `tables.rs` words the results, and `overview.rs` and `page.rs` draw them.
+//! Clocks of machines differ, so the recordings are joined by the messages that the nodes sent each
+//! other (`join.rs`). `incidents.rs` finds the faults, `tables.rs` words the results, and
+//! `overview.rs` and `page.rs` draw them.
 
 mod cuts;
 mod incidents;
@@ -73,7 +75,8 @@ pub struct Slow {
 impl Timeline {
     /// Joins recordings, in any order. Several may be of the same process run.
     pub fn of(recordings: Vec<FlightRecording>) -> Timeline {
-        let hosts = recordings.iter().flat_map(FlightRecording::hosts).filter(|(id, host)| id != host);
+        let hosts =
+            recordings.iter().flat_map(FlightRecording::hosts).filter(|(id, host)| id != host);
         let hosts = hosts.map(|(id, host)| (id.into(), host.into())).collect();
         let joined = Joined::of(recordings);
         let incidents = incidents::find(&joined);
@@ -106,9 +109,11 @@ impl Timeline {
         span(self.joined.since_1970)
     }
 
-    /// Returns a line for each fault at a moment, and then what the nodes knew ([`Timeline::explain`]).
+    /// Returns a line for each fault at a moment, and then what the nodes knew
+    /// ([`Timeline::explain`]).
     pub fn describe(&self, at: Duration) -> String {
-        let faults = self.incidents.iter().filter(|incident| (incident.from..incident.to).contains(&at));
+        let faults =
+            self.incidents.iter().filter(|incident| (incident.from..incident.to).contains(&at));
         let faults: String = faults.map(|incident| format!("{incident}\n")).collect();
         let intro = if faults.is_empty() { "" } else { "what the other nodes knew: " };
         self.with_hosts(&format!("{faults}{intro}{}", self.explain(at)))
@@ -128,25 +133,27 @@ impl Timeline {
         })
     }
 
-    /// Returns what [`explain`] would have said at a moment, with the statuses of the nodes that could have answered. A status is a
-    /// second old at most.
+    /// Returns what [`explain`] would have said at a moment, with the statuses of the nodes that
+    /// could have answered. A status is a second old at most.
     pub fn explain(&self, at: Duration) -> Explanation {
         let is_paused = |node: &NodeId| {
-            let paused = self.incidents.iter().filter(|incident| matches!(incident.cause, Cause::Paused));
-            paused
-                .into_iter()
-                .any(|incident| incident.nodes[0] == *node && (incident.from..incident.to).contains(&at))
+            let paused =
+                self.incidents.iter().filter(|incident| matches!(incident.cause, Cause::Paused));
+            paused.into_iter().any(|incident| {
+                incident.nodes[0] == *node && (incident.from..incident.to).contains(&at)
+            })
         };
         let now = micros(at);
         let runs = self.joined.runs.iter().filter(|run| (run.from..=run.to).contains(&now));
         let latest = runs.filter_map(|run| {
             let before = &run.notes[..run.notes.partition_point(|(at, _)| *at <= now)];
-            before
-                .iter()
-                .rev()
-                .find_map(|(_, note)| if let Note::Status(note) = note { Some(&note.status) } else { None })
+            before.iter().rev().find_map(|(_, note)| {
+                if let Note::Status(note) = note { Some(&note.status) } else { None }
+            })
         });
-        explain(&latest.filter(|status| !is_paused(&status.node_id)).cloned().collect::<Vec<Status>>())
+        explain(
+            &latest.filter(|status| !is_paused(&status.node_id)).cloned().collect::<Vec<Status>>(),
+        )
     }
 }
 
@@ -159,13 +166,18 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
             if let Some(leader) =
                 leader.as_ref().or((*role == RaftRole::Leader).then(|| &joined.names[run.node]))
             {
-                first.entry((*term, leader)).and_modify(|first| *first = (*at).min(*first)).or_insert(*at);
+                first
+                    .entry((*term, leader))
+                    .and_modify(|first| *first = (*at).min(*first))
+                    .or_insert(*at);
             }
         }
     }
     let orders = joined.runs.iter().flat_map(|run| {
         run.notes.iter().filter_map(move |(at, note)| match note {
-            Note::Sent(message) if message.kind() == "timeout-now" => Some((*at, run.peer(message))),
+            Note::Sent(message) if message.kind() == "timeout-now" => {
+                Some((*at, run.peer(message)))
+            }
             Note::Received(message) if message.kind() == "timeout-now" => Some((*at, run.node)),
             _ => None,
         })
@@ -178,8 +190,9 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
     for ((term, leader), at) in found {
         let (at, former) = (span(at), elections.last());
         let shortly_before = micros(at) - joined.election_timeout..=micros(at);
-        let is_handed_over =
-            orders.iter().any(|(sent, to)| joined.names[*to] == *leader && shortly_before.contains(sent));
+        let is_handed_over = orders
+            .iter()
+            .any(|(sent, to)| joined.names[*to] == *leader && shortly_before.contains(sent));
         // A fault that ended under the former leader has not cost it its leadership.
         let is_near = |incident: &Incident| {
             let (from, to) = (incident.from, incident.to);
@@ -188,7 +201,8 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
             from <= at && at <= to + aftermath && is_open
         };
         let rank = |incident: &Incident| {
-            let of_leader = former.is_some_and(|former| incident.nodes.first() == Some(&former.leader));
+            let of_leader =
+                former.is_some_and(|former| incident.nodes.first() == Some(&former.leader));
             (of_leader, at <= incident.to, incident.lasted().min(at - incident.from))
         };
         let near = incidents.iter().enumerate().filter(|(_, incident)| is_near(incident));
@@ -200,14 +214,14 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
 }
 
 fn slowest(joined: &Joined, incidents: &[Incident]) -> Vec<Slow> {
-    let notes =
-        joined.runs.iter().flat_map(|run| run.notes.iter().map(move |(at, note)| (run.node, *at, note)));
+    let notes = joined
+        .runs
+        .iter()
+        .flat_map(|run| run.notes.iter().map(move |(at, note)| (run.node, *at, note)));
     let mut all: Vec<_> = notes
-        .filter_map(
-            |(node, at, note)| {
-                if let Note::Requests(requests) = note { Some((node, at, requests)) } else { None }
-            },
-        )
+        .filter_map(|(node, at, note)| {
+            if let Note::Requests(requests) = note { Some((node, at, requests)) } else { None }
+        })
         .collect();
     all.small_sort_by_key(|(.., requests)| core::cmp::Reverse(requests.took()));
     let mut slowest: Vec<Slow> = Vec::new();
@@ -223,12 +237,20 @@ fn slowest(joined: &Joined, incidents: &[Incident]) -> Vec<Slow> {
         if slowest.iter().any(is_covered) {
             continue;
         }
-        let covered = |incident: &Incident| incident.to.min(end).saturating_sub(incident.from.max(at));
-        let overlapping = incidents.iter().enumerate().filter(|(_, incident)| !covered(incident).is_zero());
+        let covered =
+            |incident: &Incident| incident.to.min(end).saturating_sub(incident.from.max(at));
+        let overlapping =
+            incidents.iter().enumerate().filter(|(_, incident)| !covered(incident).is_zero());
         // Of several faults, the request has waited for the one with which it has ended.
-        let during = overlapping
-            .min_by_key(|(_, incident)| (covered(incident) * 2 < end - at, incident.to.abs_diff(end)));
-        slowest.push(Slow { at, during: during.map(|(place, _)| place), node, requests: *requests });
+        let during = overlapping.min_by_key(|(_, incident)| {
+            (covered(incident) * 2 < end - at, incident.to.abs_diff(end))
+        });
+        slowest.push(Slow {
+            at,
+            during: during.map(|(place, _)| place),
+            node,
+            requests: *requests,
+        });
         if slowest.len() == SLOWEST {
             break;
         }

@@ -36,9 +36,10 @@ from launcher import Launcher, Process, find_program
 
 Figures = dict[str, float]
 
-# A case is SETTING/LOAD/CALLERS: one caller at a follower, one at the leader, or so many over all replicas.
-# `far` is durable, with a delay between the nodes. `lease` and `far-lease` also allow lease reads. `far-slow-disk`
-# also delays each sync. In `get-beside-writes`, each other replica has a caller that writes, and only reads count.
+# A case is SETTING/LOAD/CALLERS: one caller at a follower, one at the leader, or so many over all
+# replicas. `far` is durable, with a delay between the nodes. `lease` and `far-lease` also allow
+# lease reads. `far-slow-disk` also delays each sync. In `get-beside-writes`, each other replica has
+# a caller that writes, and only reads count.
 CASES = {
     "durable": "set/follower set/leader set/64 get/follower get/leader get/64 mixed/64 lock/follower lock/leader "
     "lock/64 hot-lock/6 hot-update/3 hot-update/64 hot-add/64 transaction/follower transaction/64",
@@ -58,7 +59,8 @@ LACKS = {
     "etcd": {"hot-add", "lease-get", "lock-drop", "get-beside-writes"},
 }
 NOT_IN_OLDER_PROGRAMS = {"lock-drop"}
-# The columns, with their decimals. `disk_us` is a plain fdatasync just before: a throttled disk shows there.
+# The columns, with their decimals. `disk_us` is a plain fdatasync just before: a throttled disk
+# shows there.
 COLUMNS = {
     "rate": 0,
     "ratio": 2,
@@ -81,7 +83,9 @@ PATIENCE = 90
 class Cluster:
     """The processes of one contender. They end with the stack."""
 
-    def __init__(self, contender: str, setting: str, port: int, options: argparse.Namespace, stack: ExitStack) -> None:
+    def __init__(
+        self, contender: str, setting: str, port: int, options: argparse.Namespace, stack: ExitStack
+    ) -> None:
         self.name = contender
         self.launcher = stack.enter_context(Launcher(os.path.abspath(options.data)))
         self.kind, _, program = contender.partition("@")
@@ -107,7 +111,9 @@ class Cluster:
 
         if is_far:
             service("relay", 0)
-        self.servers = [self.start_etcd(nth, host, port, durable) for nth in range(3) if self.kind == "etcd"]
+        self.servers = [
+            self.start_etcd(nth, host, port, durable) for nth in range(3) if self.kind == "etcd"
+        ]
         self.replicas = [service(self.kind, nth) for nth in range(3)]
 
     def start(self, words: list[str]) -> Process:
@@ -119,7 +125,9 @@ class Cluster:
         flags = {
             "name": f"n{nth}",
             "data-dir": f"{self.dir}/{nth}",
-            "initial-cluster": ",".join(f"n{peer}=https://{host}:{port + peer}" for peer in range(3)),
+            "initial-cluster": ",".join(
+                f"n{peer}=https://{host}:{port + peer}" for peer in range(3)
+            ),
             "initial-advertise-peer-urls": f"https://{host}:{port + nth}",
             "listen-peer-urls": f"https://127.0.0.1:{port + nth}",
             "listen-client-urls": f"http://127.0.0.1:{port + 3 + nth}",
@@ -137,7 +145,10 @@ class Cluster:
             replica.stdin.write(json.dumps(order).encode() + b"\n")
             replica.stdin.flush()
         outputs = [replica.stdout for replica in self.replicas if replica.stdout]
-        lines = [output.readline() if select.select([output], [], [], PATIENCE)[0] else b"" for output in outputs]
+        lines = [
+            output.readline() if select.select([output], [], [], PATIENCE)[0] else b""
+            for output in outputs
+        ]
         if not all(lines):
             sys.exit(f"{self.name} does not answer {orders[0]}")
         return [json.loads(line) for line in lines]
@@ -181,11 +192,14 @@ class Cluster:
         if where.isdigit():
             callers = [list(range(nth, int(where), 3)) for nth in range(3)]
         else:
-            # Always the last follower, so that the ratio depends less on who was elected. Of two equally quick
-            # followers, a leader batches the appends of the last, unless that one has the caller.
+            # Always the last follower, so that the ratio depends less on who was elected. Of two
+            # equally quick followers, a leader batches the appends of the last, unless that one has
+            # the caller.
             calling = leader if where == "leader" else max({0, 1, 2} - {leader})
             callers = [[0] if nth == calling else [] for nth in range(3)]
-        runs = [{"ops": OPS.get(load, [load]), "callers": own, "seconds": seconds} for own in callers]
+        runs = [
+            {"ops": OPS.get(load, [load]), "callers": own, "seconds": seconds} for own in callers
+        ]
         measured = [nth for nth in range(3) if callers[nth]]
         if load == "get-beside-writes":
             for nth in {0, 1, 2} - set(measured):
@@ -195,22 +209,36 @@ class Cluster:
         took = max(durations[nth] for nth in measured)
         later, (_, after) = self.threads(), self.statuses()
         results = self.ask(3 * ["results"])
-        micros = sorted(micro for nth in measured for caller in results[nth] for micro in caller["micros"])
+        micros = sorted(
+            micro for nth in measured for caller in results[nth] for micro in caller["micros"]
+        )
         errors = [error for replica in results for caller in replica for error in caller["errors"]]
         if errors:
-            print(f"{self.name} {load}/{where}: {len(errors)} errors, such as: {errors[0]}", file=sys.stderr)
+            print(
+                f"{self.name} {load}/{where}: {len(errors)} errors, such as: {errors[0]}",
+                file=sys.stderr,
+            )
         if not micros:
             sys.exit(f"{self.name} {load}/{where}: no operation has succeeded")
-        used = [sum(now[at] - earlier.get(task, [0, 0, 0])[at] for task, now in later.items()) for at in range(3)]
+        used = [
+            sum(now[at] - earlier.get(task, [0, 0, 0])[at] for task, now in later.items())
+            for at in range(3)
+        ]
         costs = {
             "cpu_us": used[0] / 1000,
             "switches": used[2],
             "entries": after[leader]["entries"] - before[leader]["entries"],
         }
         if after[leader]["fsyncs"] is not None:
-            costs["fsyncs"] = sum(new["fsyncs"] - old["fsyncs"] for old, new in zip(before, after, strict=True))
+            costs["fsyncs"] = sum(
+                new["fsyncs"] - old["fsyncs"] for old, new in zip(before, after, strict=True)
+            )
         count = len(micros)
-        times = {"p50_us": micros[count // 2], "p99_us": micros[count * 99 // 100], "disk_us": disk_us}
+        times = {
+            "p50_us": micros[count // 2],
+            "p99_us": micros[count * 99 // 100],
+            "disk_us": disk_us,
+        }
         each = {name: cost / count for name, cost in costs.items()}
         return dict(rate=count / took, operations=count, errors=len(errors), **times, **each)
 
@@ -218,7 +246,10 @@ class Cluster:
 def build_slow_sync(directory: Path, sync_ms: float) -> str:
     """Returns the path of a library that delays each sync."""
     source, library = Path(__file__).parent / "slow_sync.c", (directory / "slow_sync.so").resolve()
-    subprocess.run(["cc", "-shared", "-fPIC", f"-DSYNC_MICROS={sync_ms * 1000:.0f}", "-o", library, source], check=True)
+    subprocess.run(
+        ["cc", "-shared", "-fPIC", f"-DSYNC_MICROS={sync_ms * 1000:.0f}", "-o", library, source],
+        check=True,
+    )
     return str(library)
 
 
@@ -234,7 +265,9 @@ def probe(directory: Path) -> float:
     return median(times) * 1e6
 
 
-def compare(clusters: list[Cluster], case: str, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
+def compare(
+    clusters: list[Cluster], case: str, options: argparse.Namespace
+) -> Iterator[tuple[str, Figures]]:
     _, load, where = case.split("/")
     able = [cluster for cluster in clusters if load not in cluster.lacks]
     rounds: dict[Cluster, list[Figures]] = {cluster: [] for cluster in able}
@@ -245,11 +278,16 @@ def compare(clusters: list[Cluster], case: str, options: argparse.Namespace) -> 
         pairs = list(zip(own, rounds[able[0]], strict=True))
         ratios = [one["rate"] / first["rate"] for one, first in pairs]
         figures = {name: median(one[name] for one in own) for name in own[0]}
-        figures["p99_ratio"] = median(one["p99_us"] / max(first["p99_us"], 1) for one, first in pairs)
+        figures["p99_ratio"] = median(
+            one["p99_us"] / max(first["p99_us"], 1) for one, first in pairs
+        )
         figures["errors"] = sum(one["errors"] for one in own)
         if options.system_calls:
             figures["syscalls"] = cluster.system_calls(load, where)
-        yield cluster.name, dict(figures, ratio=median(ratios), lowest=min(ratios), highest=max(ratios))
+        yield (
+            cluster.name,
+            dict(figures, ratio=median(ratios), lowest=min(ratios), highest=max(ratios)),
+        )
 
 
 def show(case: str, contender: str, figures: Figures, as_json: bool) -> None:
@@ -257,28 +295,43 @@ def show(case: str, contender: str, figures: Figures, as_json: bool) -> None:
         rounded = {name: round(value, 3) for name, value in figures.items()}
         print(json.dumps(dict(case=case, contender=contender, **rounded)), flush=True)
     else:
-        cells = (f"{figures[name]:.{places}f}" if name in figures else "-" for name, places in COLUMNS.items())
+        cells = (
+            f"{figures[name]:.{places}f}" if name in figures else "-"
+            for name, places in COLUMNS.items()
+        )
         print(f"{case:41}{''.join(f'{cell:>10}' for cell in cells)}  {contender}", flush=True)
 
 
 def cases_of(setting: str, pattern: str) -> list[str]:
-    return [case for name in CASES[setting].split() if re.search(pattern, case := f"{setting}/{name}")]
+    return [
+        case for name in CASES[setting].split() if re.search(pattern, case := f"{setting}/{name}")
+    ]
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("contenders", nargs="+", metavar="CONTENDER[@PROGRAM]")
     parser.add_argument("--program", default=str(Path(__file__).parent / "target/release/service"))
     parser.add_argument("--only", default="", help="a regular expression for the names of cases")
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--seconds", type=float, default=0.25, help="of one contender in one round")
-    parser.add_argument("--delay-ms", type=float, default=1, help="in each direction, in the setting `far`")
-    parser.add_argument("--sync-ms", type=float, default=20, help="added to each sync, in `far-slow-disk`")
+    parser.add_argument(
+        "--delay-ms", type=float, default=1, help="in each direction, in the setting `far`"
+    )
+    parser.add_argument(
+        "--sync-ms", type=float, default=20, help="added to each sync, in `far-slow-disk`"
+    )
     parser.add_argument("--data", default=".", help="a directory on the disk to measure")
-    parser.add_argument("--port", type=int, default=28000, help="the first of six ports for each contender")
+    parser.add_argument(
+        "--port", type=int, default=28000, help="the first of six ports for each contender"
+    )
     parser.add_argument("--json", action="store_true", help="print a line of JSON for each row")
     parser.add_argument("--system-calls", action="store_true", help="count them, too; needs strace")
-    parser.add_argument("--at-least", type=float, help="fail if the last contender has a lower ratio, or an error")
+    parser.add_argument(
+        "--at-least", type=float, help="fail if the last contender has a lower ratio, or an error"
+    )
     options = parser.parse_args()
     if not any(cases_of(setting, options.only) for setting in CASES):
         parser.error(f"no case matches {options.only}; a name is like durable/set/follower")
@@ -291,17 +344,24 @@ def main() -> None:
             continue
         with ExitStack() as stack:
             numbered = enumerate(options.contenders)
-            clusters = [Cluster(name, setting, options.port + 6 * nth, options, stack) for nth, name in numbered]
+            clusters = [
+                Cluster(name, setting, options.port + 6 * nth, options, stack)
+                for nth, name in numbered
+            ]
             for cluster in clusters:
                 cluster.measure("set", "64", 0.5)  # Writes the keys, and warms up.
             for case in cases:
                 for contender, figures in compare(clusters, case, options):
                     show(case, contender, figures, options.json)
-                    is_guarded = options.at_least is not None and contender == options.contenders[-1]
+                    is_guarded = (
+                        options.at_least is not None and contender == options.contenders[-1]
+                    )
                     if is_guarded and (figures["ratio"] < options.at_least or figures["errors"]):
                         failed.append(case)
     if failed:
-        sys.exit(f"{options.contenders[-1]} has errors, or a ratio below {options.at_least}, in {', '.join(failed)}")
+        sys.exit(
+            f"{options.contenders[-1]} has errors, or a ratio below {options.at_least}, in {', '.join(failed)}"
+        )
 
 
 if __name__ == "__main__":

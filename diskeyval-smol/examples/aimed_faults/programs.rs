@@ -1,4 +1,5 @@
-//! One small program for each kind of fault that is aimed at programs. Each is correct unless `has_bug`, and only that fault shows the bug.
+//! One small program for each kind of fault that is aimed at programs. Each is correct unless
+//! `has_bug`, and only that fault shows the bug.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -67,8 +68,13 @@ async fn buy_held_seat(cluster: &Cluster, node: &Node, has_bug: bool) -> Result<
     Ok(())
 }
 
-/// The bug: a receipt is printed a moment after the payment, and nothing in the store says that it is still due.
-async fn pay(node: &Node, unprinted: &RefCell<BTreeSet<String>>, has_bug: bool) -> Result<(), Error> {
+/// The bug: a receipt is printed a moment after the payment, and nothing in the store says that it
+/// is still due.
+async fn pay(
+    node: &Node,
+    unprinted: &RefCell<BTreeSet<String>>,
+    has_bug: bool,
+) -> Result<(), Error> {
     let receipt = format!("receipt/{}", node.id());
     if node.exists(&receipt).await? {
         unprinted.borrow_mut().remove(&receipt);
@@ -89,7 +95,8 @@ async fn cache(cluster: &Cluster, node: &Node, has_bug: bool) -> Result<(), Erro
         let (node, cached) = (node.clone(), cached.clone());
         cluster.spawn(async move {
             let Ok(commit) = node.set("price", "1").await else { return 0 };
-            cached.update(|known| if has_bug { commit.revision } else { commit.revision.max(known) });
+            cached
+                .update(|known| if has_bug { commit.revision } else { commit.revision.max(known) });
             commit.revision
         })
     };
@@ -146,7 +153,10 @@ async fn store_price(node: &Node, has_cents: bool) -> Result<(), Error> {
         return node.typed_json::<f64>().set("price", &49.99).await.map(drop);
     }
     let read = node.typed_json::<u32>().get("price").await;
-    assert!(!matches!(read, Err(Error::Refused(Refusal::Codec { .. }))), "the price cannot be read");
+    assert!(
+        !matches!(read, Err(Error::Refused(Refusal::Codec { .. }))),
+        "the price cannot be read"
+    );
     node.typed_json::<u32>().set("price", &50).await.map(drop)
 }
 

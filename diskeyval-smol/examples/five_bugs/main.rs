@@ -1,4 +1,5 @@
-//! With its default settings, the simulator finds five classic bugs of a service, and passes the service without them.
+//! With its default settings, the simulator finds five classic bugs of a service, and passes the
+//! service without them.
 //!
 //! `cargo run --release -p diskeyval-smol --example five_bugs [SEEDS]`
 #![expect(clippy::print_stdout, reason = "it shows what it finds")]
@@ -14,7 +15,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let sim = Sim::builder().build()?;
     for (bug, symptom) in service::BUGS {
         let began = Instant::now();
-        let hunted = sim.hunt(0..seeds, || Test::new(|cluster| service::test(cluster, Some(bug))))?;
+        let hunted =
+            sim.hunt(0..seeds, || Test::new(|cluster| service::test(cluster, Some(bug))))?;
         let failure = hunted.failure.ok_or_else(|| format!("{bug:?} was not found"))?.to_string();
         println!("{bug:?} is found after {:.1?}: {failure}\n", began.elapsed());
         assert!(failure.contains(symptom), "this is another failure");

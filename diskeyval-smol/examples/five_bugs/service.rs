@@ -1,4 +1,5 @@
-//! A service with five classic bugs, each behind a switch, and its test. No fault is written here: the simulator draws them.
+//! A service with five classic bugs, each behind a switch, and its test. No fault is written here:
+//! the simulator draws them.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -72,7 +73,8 @@ impl Service {
 
     /// Charges a new order, once.
     async fn charge(&self) -> Result<(), Error> {
-        let order = format!("charges/{}", self.outside.orders.replace(self.outside.orders.get() + 1));
+        let order =
+            format!("charges/{}", self.outside.orders.replace(self.outside.orders.get() + 1));
         loop {
             let charged = if self.has(Bug::RepeatsUnknown) {
                 self.node.add(&order, 1).await.map(drop)
@@ -95,7 +97,8 @@ impl Service {
             true => return Ok(()),
             false => Some(self.node.lock("ledger", LOCK_TTL).await?),
         };
-        let token = lock.as_ref().filter(|_| !self.has(Bug::IgnoresToken)).map_or(0, |lock| lock.token());
+        let token =
+            lock.as_ref().filter(|_| !self.has(Bug::IgnoresToken)).map_or(0, |lock| lock.token());
         let ledger = &self.outside.ledger;
         let (read, highest) = ledger.get();
         ledger.set((read, highest.max(token)));
@@ -119,7 +122,10 @@ impl Service {
         } else {
             numbers.try_update("invoice", |last| Ok::<_, Error>((next(last), next(last)))).await?
         };
-        assert!(self.outside.invoices.borrow_mut().insert(number), "invoice {number} was given out twice");
+        assert!(
+            self.outside.invoices.borrow_mut().insert(number),
+            "invoice {number} was given out twice"
+        );
         Ok(())
     }
 
@@ -140,12 +146,18 @@ impl Service {
         let (mut routes, mut events) = (BTreeSet::new(), self.node.watch_prefix("routes/").await?);
         while let Some(event) = events.next().await {
             match event {
-                WatchEvent::Update(update) if update.value.is_some() => _ = routes.insert(update.key),
+                WatchEvent::Update(update) if update.value.is_some() => {
+                    _ = routes.insert(update.key)
+                }
                 WatchEvent::Update(update) => _ = routes.remove(&update.key),
                 _ if self.has(Bug::IgnoresGap) => {}
                 _ => routes.clear(),
             }
-            assert!(!events.is_complete() || routes.len() <= 1, "there are {} routes at once", routes.len());
+            assert!(
+                !events.is_complete() || routes.len() <= 1,
+                "there are {} routes at once",
+                routes.len()
+            );
             self.outside.working.borrow_mut().insert("follow");
         }
         Ok(())

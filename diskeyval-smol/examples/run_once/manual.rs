@@ -13,7 +13,8 @@ mod unfenced;
 fn the_tutorial_shows_this_code() {
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/src/tutorial.md");
     let page = std::fs::read_to_string(page).expect("the manual");
-    let (_, main) = include_str!("main.rs").split_once("mod tests;\n\n").expect("the modules come first");
+    let (_, main) =
+        include_str!("main.rs").split_once("mod tests;\n\n").expect("the modules come first");
     for code in [main, include_str!("job.rs"), include_str!("tests.rs")] {
         assert!(page.contains(code), "{code}");
     }
@@ -23,7 +24,12 @@ fn the_tutorial_shows_this_code() {
 #[test]
 #[should_panic(expected = "was issued twice")]
 fn without_the_fence_an_invoice_is_issued_twice() {
-    let sim = Sim::builder().nodes(3).time(Duration::from_secs(40)).shrink_tries(0).build().expect("valid");
+    let sim = Sim::builder()
+        .nodes(3)
+        .time(Duration::from_secs(40))
+        .shrink_tries(0)
+        .build()
+        .expect("valid");
     sim.assert_clean(0..20, || Test::new(issue_invoices));
 }
 
@@ -34,7 +40,8 @@ async fn issue_invoices(cluster: Cluster) {
         let issued = issued.clone();
         async move {
             let Ok(_signals) = node.end_on_signals() else { return };
-            let record = |number| assert!(issued.borrow_mut().insert(number), "{number} was issued twice");
+            let record =
+                |number| assert!(issued.borrow_mut().insert(number), "{number} was issued twice");
             let _ = unfenced::run(&node, record).await;
         }
     });

@@ -18,7 +18,8 @@ async fn issue_invoices(cluster: Cluster) {
         let issued = of_replicas.clone();
         async move {
             let Ok(_signals) = node.end_on_signals() else { return };
-            let record = |number| assert!(issued.borrow_mut().insert(number), "{number} was issued twice");
+            let record =
+                |number| assert!(issued.borrow_mut().insert(number), "{number} was issued twice");
             // After an error the process exits, and the simulator starts it again.
             let _ = super::job::run(&node, record).await;
         }

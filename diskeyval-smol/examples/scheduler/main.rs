@@ -1,5 +1,6 @@
-//! A stateless service with a remote [`Client`]: a scheduler with fenced assignments, registered workers, a semaphore and a barrier.
-//! `service.rs` has the service, and `tests.rs` runs it in the simulator.
+//! A stateless service with a remote [`Client`]: a scheduler with fenced assignments, registered
+//! workers, a semaphore and a barrier. `service.rs` has the service, and `tests.rs` runs it in the
+//! simulator.
 //!
 //! ```text
 //! diskeyval node … --allow-client jobs=app/ --allow-client jobs=lock/7/app-
@@ -22,8 +23,10 @@ use diskeyval_smol::{Client, ClientConfig};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let usage =
-        format!("give the address of this replica, and let the nodes allow it {:?}", service::PREFIXES);
+    let usage = format!(
+        "give the address of this replica, and let the nodes allow it {:?}",
+        service::PREFIXES
+    );
     let address = std::env::args().nth(1).ok_or(usage)?;
     let client = Client::connect(ClientConfig::from_env()?).await?;
     let signals = client.end_on_signals()?;

@@ -1,4 +1,5 @@
-//! The replicas of a stateless service compute jobs in rounds. Each replica is a worker, and one of them is elected as the scheduler.
+//! The replicas of a stateless service compute jobs in rounds. Each replica is a worker, and one of
+//! them is elected as the scheduler.
 //!
 //! | Key | Value | Written by |
 //! |---|---|---|
@@ -26,7 +27,8 @@ pub(crate) const LONGEST_ROUND: Duration = Duration::from_secs(1);
 const TTL: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// Runs a replica until the signal. `work` computes one round of a job, and may be asked to repeat a round.
+/// Runs a replica until the signal. `work` computes one round of a job, and may be asked to repeat
+/// a round.
 pub(crate) async fn serve(
     client: &Client,
     address: &str,
@@ -46,7 +48,11 @@ pub(crate) async fn serve(
                 Some(round) => run_round(client, address, round, &work).await.unwrap_or(false),
                 None => false,
             };
-            if client.within(if has_worked { PAUSE / 10 } else { PAUSE }, &mut signal).await.is_some() {
+            if client
+                .within(if has_worked { PAUSE / 10 } else { PAUSE }, &mut signal)
+                .await
+                .is_some()
+            {
                 return Ok(());
             }
         }
@@ -78,7 +84,8 @@ async fn assign(client: &Client, lock: &Lock) -> Result<(), Error> {
     let mut mirror = client.mirror("app/").await?;
     while !lock.is_lost() {
         for (job, worker) in Plan::of(&mirror.view()).new_assignments() {
-            let assignment = Op::set(format!("app/assigned/{job}"), format!("{worker} {}", lock.token()));
+            let assignment =
+                Op::set(format!("app/assigned/{job}"), format!("{worker} {}", lock.token()));
             // The fence: this write may arrive after the next scheduler has been elected.
             if !client.batch([lock.check(), assignment]).await?.applied {
                 return Ok(());
@@ -89,7 +96,8 @@ async fn assign(client: &Client, lock: &Lock) -> Result<(), Error> {
     Ok(())
 }
 
-/// Runs a round of a job, unless another worker still has the job. Returns `true` if the round is recorded.
+/// Runs a round of a job, unless another worker still has the job. Returns `true` if the round is
+/// recorded.
 async fn run_round(
     client: &Client,
     address: &str,
@@ -99,10 +107,13 @@ async fn run_round(
     let Some(permit) = take_permit(client).await? else { return Ok(false) };
     let (progress, owner) = (format!("app/jobs/{job}"), format!("app/owner/{job}"));
     let is_next = || Op::check(progress.clone(), Expect::value(round.to_string()));
-    // The claim ends with the permit. The former worker of the job may not know yet that the job has moved.
+    // The claim ends with the permit. The former worker of the job may not know yet that the job
+    // has moved.
     let claim = Op::set(owner, address.to_owned()).expires(permit.lease()).only_if(Expect::Absent);
     // An answer may come late, so the time that is left counts, and not the answer.
-    if !client.batch([is_next(), claim]).await?.applied || permit.lease().remaining() <= LONGEST_ROUND {
+    if !client.batch([is_next(), claim]).await?.applied
+        || permit.lease().remaining() <= LONGEST_ROUND
+    {
         return Ok(false);
     }
     work(&job, round).await;
@@ -133,8 +144,10 @@ impl Plan {
     fn of(keys: &MirrorView<Bytes>) -> Plan {
         let mut plan = Plan::default();
         for (key, value) in keys.iter() {
-            let (key, value) =
-                (String::from_utf8_lossy(key), String::from_utf8_lossy(value.map_or(&[], |value| value)));
+            let (key, value) = (
+                String::from_utf8_lossy(key),
+                String::from_utf8_lossy(value.map_or(&[], |value| value)),
+            );
             let first = value.split(' ').next().unwrap_or_default();
             match key.splitn(3, '/').collect::<Vec<_>>()[1..] {
                 ["rounds"] => plan.rounds = first.parse().unwrap_or(0),
@@ -153,7 +166,8 @@ impl Plan {
         wanted.filter(|(job, worker)| self.assigned.get(job) != Some(worker)).collect()
     }
 
-    /// Returns a job of this worker with its next round. The barrier: no job begins a round before all have finished the last one.
+    /// Returns a job of this worker with its next round. The barrier: no job begins a round before
+    /// all have finished the last one.
     fn next_round(self, address: &str) -> Option<(String, u64)> {
         let slowest = self.jobs.values().copied().min().filter(|slowest| *slowest < self.rounds)?;
         let is_own = |job: &String| self.assigned.get(job).is_some_and(|worker| worker == address);

@@ -1,4 +1,5 @@
-//! Runs three replicas under faults and deploys. `SEEDS=500 cargo test --package diskeyval-smol --example scheduler` tries more seeds.
+//! Runs three replicas under faults and deploys.
+//! `SEEDS=500 cargo test --package diskeyval-smol --example scheduler` tries more seeds.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,7 +55,9 @@ async fn run_jobs(cluster: Cluster) {
     let wanted = rounds() + 2;
     let workers = async || {
         cluster
-            .on_leader(|node: Node| async move { node.count(KeyRange::prefix("app/workers/")).await })
+            .on_leader(
+                |node: Node| async move { node.count(KeyRange::prefix("app/workers/")).await },
+            )
             .await
     };
     for _ in 0..40 {

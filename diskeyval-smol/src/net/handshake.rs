@@ -74,9 +74,9 @@ impl Handshake {
     }
 }
 
-/// Reads and drops further bytes, so that the TLS alert with the reason reaches the peer: closing a socket
-/// with unread bytes would reset the connection. A peer that sends more than a handshake does not get the
-/// alert.
+/// Reads and drops further bytes, so that the TLS alert with the reason reaches the peer: closing a
+/// socket with unread bytes would reset the connection. A peer that sends more than a handshake
+/// does not get the alert.
 pub(super) async fn linger(rest: Option<Socket>) {
     let Some(mut stream) = rest else { return };
     let (mut scratch, mut left) = ([0; 4096], MOST_UNHEARD);

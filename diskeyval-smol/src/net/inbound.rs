@@ -21,8 +21,8 @@ impl Default for Inbound {
 }
 
 impl Inbound {
-    /// Returns `true` if the socket may have become readable since the last call. The next time, the task
-    /// of `context` is woken.
+    /// Returns `true` if the socket may have become readable since the last call. The next time,
+    /// the task of `context` is woken.
     pub(super) fn is_stirred(&self, context: &Context<'_>) -> bool {
         let mut task = lock(&self.0.task);
         match &mut *task {
@@ -39,8 +39,8 @@ impl Inbound {
         self.0.stirred.store(true, Ordering::Release);
     }
 
-    /// Returns the waker for the socket, always the same one. It marks the socket as readable and wakes the
-    /// task.
+    /// Returns the waker for the socket, always the same one. It marks the socket as readable and
+    /// wakes the task.
     pub(super) fn waker(&self) -> Waker {
         self.0.clone().into()
     }
@@ -76,9 +76,12 @@ mod tests {
         block_on(async {
             assert!(stirred().await, "nobody has looked yet");
             assert!(!stirred().await);
-            let waits = || {
-                poll_fn(|context| if inbound.is_stirred(context) { Poll::Ready(()) } else { Poll::Pending })
-            };
+            let waits =
+                || {
+                    poll_fn(|context| {
+                        if inbound.is_stirred(context) { Poll::Ready(()) } else { Poll::Pending }
+                    })
+                };
             assert_eq!(poll_once(waits()).await, None);
             let waker = inbound.waker();
             std::thread::spawn(move || waker.wake()).join().expect("no panic");

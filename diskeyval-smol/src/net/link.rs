@@ -18,13 +18,15 @@ use super::inbound::Inbound;
 use super::shared::{ConnectionQueue, Mail};
 use super::socket::Socket;
 
-/// The largest number of received bytes that wait for the driver, so that a busy connection neither delays the others nor fills the memory.
+/// The largest number of received bytes that wait for the driver, so that a busy connection neither
+/// delays the others nor fills the memory.
 const READ_BUDGET: usize = 256 << 10;
 
 /// The size of one read: the largest plaintext of a TLS record.
 const RECORD: usize = 16 << 10;
 
-/// The largest number of queued pieces that are encrypted together. Small frames share a TLS record.
+/// The largest number of queued pieces that are encrypted together. Small frames share a TLS
+/// record.
 const MAX_PIECES: usize = 64;
 
 /// Sent bytes are reported with the next turn. Only this many start a turn of their own.
@@ -37,20 +39,21 @@ pub(super) struct Link {
     socket: Arc<Async<std::net::TcpStream>>,
     queue: Arc<ConnectionQueue>,
     mail: Arc<Mail>,
-    /// Plaintext to send. It is encrypted only as fast as the socket accepts it, so that rustls buffers
-    /// little.
+    /// Plaintext to send. It is encrypted only as fast as the socket accepts it, so that rustls
+    /// buffers little.
     outgoing: VecDeque<Bytes>,
     /// Bytes that are encrypted and not completely written yet.
     sealed: usize,
     /// Bytes that were written since a report last started a turn.
     drained: usize,
-    /// The received bytes that wait for the driver, and the number of the collection that takes them.
+    /// The received bytes that wait for the driver, and the number of the collection that takes
+    /// them.
     uncollected: usize,
     collection: u64,
     /// The buffer for plaintext.
     scratch: Box<[u8]>,
-    /// Whether the socket may be readable. An unnecessary read costs a system call, and mostly the driver
-    /// has woken the task.
+    /// Whether the socket may be readable. An unnecessary read costs a system call, and mostly the
+    /// driver has woken the task.
     inbound: Inbound,
     /// This end is closed.
     shut: bool,
@@ -93,7 +96,8 @@ impl Link {
         poll_fn(|context| self.poll_farewell(context, in_order)).await;
     }
 
-    /// Moves bytes in both directions until the connection ends. Returns `None` if the driver has closed it.
+    /// Moves bytes in both directions until the connection ends. Returns `None` if the driver has
+    /// closed it.
     fn poll_open(&mut self, context: &mut Context<'_>) -> Poll<Option<io::Result<()>>> {
         let close = self.queue.look(&mut self.outgoing, context);
         if let Err(error) = self.write(context) {
@@ -107,9 +111,9 @@ impl Link {
         if close { Poll::Ready(None) } else { self.read(context).map(Some) }
     }
 
-    /// Sends the remaining bytes and closes this end. Then it reads and drops bytes until the peer has
-    /// closed: closing a socket with unread bytes would reset the connection, and the peer could lose the
-    /// last bytes.
+    /// Sends the remaining bytes and closes this end. Then it reads and drops bytes until the peer
+    /// has closed: closing a socket with unread bytes would reset the connection, and the peer
+    /// could lose the last bytes.
     fn poll_farewell(&mut self, context: &mut Context<'_>, in_order: bool) -> Poll<()> {
         if !self.shut {
             match self.poll_last_words(context, in_order) {
@@ -132,7 +136,11 @@ impl Link {
         Poll::Pending
     }
 
-    fn poll_last_words(&mut self, context: &mut Context<'_>, in_order: bool) -> Poll<io::Result<()>> {
+    fn poll_last_words(
+        &mut self,
+        context: &mut Context<'_>,
+        in_order: bool,
+    ) -> Poll<io::Result<()>> {
         self.write(context)?;
         if !self.outgoing.is_empty() || self.sealed > 0 {
             return Poll::Pending;
@@ -149,8 +157,8 @@ impl Link {
     /// Writes until everything is written or the socket would block.
     fn write(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         loop {
-            // The next bytes wait until the current ones are completely written. Otherwise sent bytes could
-            // never be reported on a busy connection.
+            // The next bytes wait until the current ones are completely written. Otherwise sent
+            // bytes could never be reported on a busy connection.
             if self.sealed > 0 {
                 match Pin::new(&mut self.stream).poll_flush(context) {
                     Poll::Ready(flushed) => flushed?,
@@ -213,7 +221,9 @@ impl Link {
             if self.uncollected >= READ_BUDGET && self.mail.waits_for(self.collection, &waker) {
                 return Poll::Pending;
             }
-            match ready!(Pin::new(&mut self.stream).poll_read(&mut when_readable, &mut self.scratch)) {
+            match ready!(
+                Pin::new(&mut self.stream).poll_read(&mut when_readable, &mut self.scratch)
+            ) {
                 Ok(0) => return Poll::Ready(Ok(())),
                 Ok(n) => self.deliver(n),
                 Err(error) => {
@@ -229,8 +239,8 @@ impl Link {
         }
     }
 
-    /// Delivers the plaintext that is already decrypted. It is valid even if the session has failed since.
-    /// Returns `true` if the peer has closed the session.
+    /// Delivers the plaintext that is already decrypted. It is valid even if the session has failed
+    /// since. Returns `true` if the peer has closed the session.
     fn take_plaintext(&mut self) -> bool {
         loop {
             let read = match &mut self.stream {
@@ -246,8 +256,8 @@ impl Link {
         }
     }
 
-    /// Delivers a copy of exactly the size of the data, so that keeping a part of it holds no larger
-    /// buffer.
+    /// Delivers a copy of exactly the size of the data, so that keeping a part of it holds no
+    /// larger buffer.
     fn deliver(&mut self, n: usize) {
         let collection =
             self.mail.post(Report::received(self.conn, Bytes::copy_from_slice(&self.scratch[..n])));

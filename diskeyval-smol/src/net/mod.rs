@@ -1,5 +1,5 @@
-//! All connections of a node. What happens to them becomes reports for the driver, and its calls become bytes. This module decides
-//! nothing, and has no timeouts.
+//! All connections of a node. What happens to them becomes reports for the driver, and its calls
+//! become bytes. This module decides nothing, and has no timeouts.
 //!
 //! Each connection is a task that owns its stream:
 //!
@@ -45,7 +45,8 @@ pub(crate) struct Net {
     connections: BTreeMap<ConnId, (Arc<ConnectionQueue>, Task<()>)>,
     /// The connections that this turn has given something to do.
     ordered: Vec<ConnId>,
-    /// Runs the tasks. A cancelled task holds its socket until the executor runs again, or is dropped.
+    /// Runs the tasks. A cancelled task holds its socket until the executor runs again, or is
+    /// dropped.
     pub(crate) executor: Arc<Executor<'static>>,
 }
 
@@ -69,8 +70,11 @@ impl Net {
         run: impl FnOnce(Handshake) -> F,
     ) {
         let queue = Arc::new(ConnectionQueue::default());
-        let task =
-            self.executor.spawn(run(Handshake { conn, queue: queue.clone(), mail: self.mail.clone() }));
+        let task = self.executor.spawn(run(Handshake {
+            conn,
+            queue: queue.clone(),
+            mail: self.mail.clone(),
+        }));
         self.connections.insert(conn, (queue, task));
     }
 }
@@ -82,9 +86,12 @@ impl Io for Net {
 
     fn accept(&mut self) -> Option<io::Result<(TcpStream, SocketAddr)>> {
         let listener = self.listener.as_ref()?;
-        while self.may_accept || listener.poll_readable(&mut Context::from_waker(&self.waker)).is_ready() {
+        while self.may_accept
+            || listener.poll_readable(&mut Context::from_waker(&self.waker)).is_ready()
+        {
             let accepted = listener.get_ref().accept();
-            self.may_accept = !accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+            self.may_accept =
+                !accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
             if self.may_accept {
                 return Some(accepted);
             }

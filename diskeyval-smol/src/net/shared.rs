@@ -62,8 +62,8 @@ impl Mail {
     }
 }
 
-/// The queue from the driver to the task of one connection. The engine limits its size: it sends no more
-/// than its limits allow before earlier bytes are reported as sent.
+/// The queue from the driver to the task of one connection. The engine limits its size: it sends no
+/// more than its limits allow before earlier bytes are reported as sent.
 #[derive(Default)]
 pub(super) struct ConnectionQueue {
     orders: Mutex<Orders>,

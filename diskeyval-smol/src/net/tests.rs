@@ -30,7 +30,8 @@ diskeyval_sim::socket_tests!(Tested);
 
 #[test]
 fn handshakes_that_have_begun_come_first() {
-    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Tested>();
+    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Tested>(
+    );
 }
 
 /// A refused peer that keeps sending must not occupy the thread that all connections share.

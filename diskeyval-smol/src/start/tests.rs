@@ -9,8 +9,8 @@ use futures_lite::future::{block_on, poll_once};
 
 use super::*;
 
-/// A disk with room for the superblock, but for no segment. It notifies the test of each refusal. Dropping
-/// it releases the directory first.
+/// A disk with room for the superblock, but for no segment. It notifies the test of each refusal.
+/// Dropping it releases the directory first.
 struct Full {
     beneath: Files,
     refused: Sender<()>,
@@ -33,7 +33,8 @@ fn a_start_that_waits_for_room_ends_when_it_is_dropped() {
     let (listener, config, dir, _scratch) = persistent();
     let (sender, refused) = channel();
     let on = |directory| Full { beneath: Files::new(directory), refused: sender };
-    let (started, driver) = block_on(start_with(Some(listener), config, on)).expect("it can be made");
+    let (started, driver) =
+        block_on(start_with(Some(listener), config, on)).expect("it can be made");
     Smol::spawn(driver).expect("it has a thread");
     let start = smol::spawn(async move { started.wait_open().await });
     refused.recv().expect("it asks for room");
@@ -63,7 +64,8 @@ fn a_node_has_not_ended_while_a_disk_operation_uses_its_directory() {
     let (listener, config, dir, _scratch) = persistent();
     let ((begun, has_begun), (hold, go_on)) = (channel(), channel());
     let on = |directory| Slow { beneath: Files::new(directory), begun, go_on };
-    let (started, driver) = block_on(start_with(Some(listener), config, on)).expect("it can be made");
+    let (started, driver) =
+        block_on(start_with(Some(listener), config, on)).expect("it can be made");
     let driven = smol::spawn(driver);
     has_begun.recv().expect("it reads its files");
     block_on(driven.cancel());
@@ -78,6 +80,7 @@ fn a_node_has_not_ended_while_a_disk_operation_uses_its_directory() {
 fn persistent() -> (TcpListener, Config, String, tempfile::TempDir) {
     let scratch = tempfile::tempdir().expect("a directory");
     let dir = scratch.path().to_str().expect("text").to_owned();
-    let (listener, config) = dev_cluster(1, |config| config.persist(&dir)).expect("a free port").remove(0);
+    let (listener, config) =
+        dev_cluster(1, |config| config.persist(&dir)).expect("a free port").remove(0);
     (listener, config, dir, scratch)
 }

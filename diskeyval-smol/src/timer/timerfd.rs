@@ -1,7 +1,8 @@
 //! All timers of the process on one timerfd, which smol's reactor watches as it watches a socket.
 //!
-//! While the reactor has a timer of its own, each of its waits takes two more system calls on Linux, and each new timer interrupts a
-//! wait. Here a timer costs a system call only if it is the earliest.
+//! While the reactor has a timer of its own, each of its waits takes two more system calls on
+//! Linux, and each new timer interrupts a wait. Here a timer costs a system call only if it is the
+//! earliest.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -14,7 +15,8 @@ use std::{io, mem};
 
 use diskeyval_host::wake_task;
 use rustix::time::{
-    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
+    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+    timerfd_settime,
 };
 use smol::Async;
 
@@ -56,10 +58,12 @@ impl Queue {
     fn arm(&self, state: &mut State) {
         state.armed_for = state.timers.keys().next().map(|(at, _)| *at);
         // A time of zero turns the timer off.
-        let left = |at: Instant| at.saturating_duration_since(Instant::now()).max(Duration::from_nanos(1));
+        let left =
+            |at: Instant| at.saturating_duration_since(Instant::now()).max(Duration::from_nanos(1));
         let it_value = state.armed_for.and_then(|at| left(at).try_into().ok()).unwrap_or_default();
         let setting = Itimerspec { it_interval: Timespec::default(), it_value };
-        timerfd_settime(&self.file, TimerfdTimerFlags::empty(), &setting).expect("the time is valid");
+        timerfd_settime(&self.file, TimerfdTimerFlags::empty(), &setting)
+            .expect("the time is valid");
     }
 }
 

@@ -16,7 +16,8 @@ pub(crate) const AGES: Duration = Duration::from_secs(60);
 
 /// Runs the calling test in a process of its own, with more variables in its environment.
 ///
-/// A test needs that to see that an address is free: while another test starts a program, the child has all sockets of this process.
+/// A test needs that to see that an address is free: while another test starts a program, the child
+/// has all sockets of this process.
 pub(crate) fn in_own_process(variables: &[(&str, &str)], test: impl FnOnce()) {
     const MARK: &str = "TEST_HAS_ITS_OWN_PROCESS";
     if std::env::var_os(MARK).is_some() {
@@ -24,7 +25,8 @@ pub(crate) fn in_own_process(variables: &[(&str, &str)], test: impl FnOnce()) {
     }
     let mut command = Command::new(std::env::current_exe().expect("it runs"));
     command.args(["--exact", std::thread::current().name().expect("the name of the test")]);
-    let output = command.env(MARK, "1").envs(variables.iter().copied()).output().expect("it runs again");
+    let output =
+        command.env(MARK, "1").envs(variables.iter().copied()).output().expect("it runs again");
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
 }
@@ -35,7 +37,10 @@ pub(crate) fn path(scratch: &tempfile::TempDir, name: &str) -> String {
 }
 
 /// The configurations of nodes that know each other, with listeners for their first start.
-pub(crate) fn members(count: usize, adjust: impl Fn(Config) -> Config) -> Vec<(TcpListener, Config)> {
+pub(crate) fn members(
+    count: usize,
+    adjust: impl Fn(Config) -> Config,
+) -> Vec<(TcpListener, Config)> {
     let mut members = dev_cluster(count, adjust).expect("free ports");
     members.iter_mut().for_each(|(_, config)| config.proposal_timeout = AGES);
     members

@@ -24,9 +24,11 @@ mod process {
         fn start(variables: &[(&str, &str)]) -> Service {
             let (address, dir) = (free_address(), tempfile::tempdir().expect("a directory"));
             let this = std::env::current_exe().expect("it runs");
-            // Cargo names no path for examples, and does not promise how deep below them a test lies.
+            // Cargo names no path for examples, and does not promise how deep below them a test
+            // lies.
             let mut places = this.ancestors().map(|above| above.join("examples/axum_service"));
-            let program = places.find(|place| place.exists()).expect("`cargo test` has built the examples");
+            let program =
+                places.find(|place| place.exists()).expect("`cargo test` has built the examples");
             let mut service = Command::new(program);
             service.envs(variables.iter().copied()).env("HTTP", address.to_string());
             let child = Process::start(service.current_dir(&dir).stderr(Stdio::null()));
@@ -43,11 +45,16 @@ mod process {
             );
             write!(stream, "{head}\r\nauthorization: Bearer {session}\r\n\r\n{body}").ok()?;
             stream.read_to_string(&mut answer).ok()?;
-            Some((answer.split(' ').nth(1)?.parse().ok()?, answer.split_once("\r\n\r\n")?.1.to_owned()))
+            Some((
+                answer.split(' ').nth(1)?.parse().ok()?,
+                answer.split_once("\r\n\r\n")?.1.to_owned(),
+            ))
         }
 
         fn answers(&self, request: &str, body: &str) {
-            smol::block_on(until(request, || self.ask(request, "", "") == Some((200, body.into()))));
+            smol::block_on(until(request, || {
+                self.ask(request, "", "") == Some((200, body.into()))
+            }));
         }
 
         fn ends_at_sigterm(mut self) {
@@ -59,15 +66,23 @@ mod process {
     #[test]
     fn it_runs_alone_and_ends_at_sigterm() {
         let service = Service::start(&[("DISKEYVAL_ALONE", "true")]);
-        let ask = |request, session: &str, body| service.ask(request, session, body).expect("an answer").1;
+        let ask = |request, session: &str, body| {
+            service.ask(request, session, body).expect("an answer").1
+        };
         service.answers("GET /ready", "");
         let [ada, bob] = ["ada", "bob"].map(|user| ask("POST /login", "", user));
         let answers = [&ada, &ada, &bob, "nobody"].map(|session| ask("POST /seats/7", session, ""));
-        assert_eq!(answers, ["seat 7 is yours", "seat 7 is yours", "the seat is sold", "log in first"]);
+        assert_eq!(
+            answers,
+            ["seat 7 is yours", "seat 7 is yours", "the seat is sold", "log in first"]
+        );
         service.answers("GET /revenue", "50");
         let metrics = ask("GET /metrics", "", "");
         assert!(metrics.contains("diskeyval_") && !metrics.contains("# EOF"));
-        assert!(service.dir.path().join("data").is_dir(), "a forgotten variable must not mean memory only");
+        assert!(
+            service.dir.path().join("data").is_dir(),
+            "a forgotten variable must not mean memory only"
+        );
         service.ends_at_sigterm();
     }
 

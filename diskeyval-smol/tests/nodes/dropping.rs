@@ -1,4 +1,5 @@
-//! Futures that are dropped, and drivers that are: no later operation is lost, and nobody waits in vain.
+//! Futures that are dropped, and drivers that are: no later operation is lost, and nobody waits in
+//! vain.
 
 use std::future::Future;
 use std::path::Path;
@@ -7,9 +8,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_smol::{
-    Address, AnyStore, Client, ClientConfig, Cluster, Command, Doubt, Error, Event, Expect, Expiry, KeyRange,
-    Member, MemberChange, Node, NodeId, Op, Read, RecoverError, Recoverable, Refusal, Store, read_backup,
-    save_backup,
+    Address, AnyStore, Client, ClientConfig, Cluster, Command, Doubt, Error, Event, Expect, Expiry,
+    KeyRange, Member, MemberChange, Node, NodeId, Op, Read, RecoverError, Recoverable, Refusal,
+    Store, read_backup, save_backup,
 };
 use smol::{Executor, block_on};
 
@@ -39,8 +40,8 @@ impl<F: Future + Unpin> Future for Polled<F> {
 
 type Call<'n> = Pin<Box<dyn Future<Output = ()> + Send + 'n>>;
 
-/// Makes a call again and again, and drops it after no poll, after one, after two, and so on until it comes to its end. After
-/// each, `check` must hold.
+/// Makes a call again and again, and drops it after no poll, after one, after two, and so on until
+/// it comes to its end. After each, `check` must hold.
 async fn dropped_everywhere<'n, C: Future<Output = ()>>(
     what: &str,
     mut call: impl FnMut() -> Call<'n>,
@@ -64,7 +65,11 @@ async fn check<K>(store: &Store<K>) {
     let commit = store.set("k", "checked").await.expect("committed");
     store.lock("l", TTL).await.expect("the lock is free").unlock().await.expect("it was held");
     let found = store.get_with("k", Read::Linearizable).await.expect("read");
-    assert_eq!(found.map(|found| found.revision), Some(commit.revision), "a dropped write came later");
+    assert_eq!(
+        found.map(|found| found.revision),
+        Some(commit.revision),
+        "a dropped write came later"
+    );
 }
 
 /// Drops each of some calls at each of its await points.
@@ -91,7 +96,10 @@ async fn three_nodes() -> Cluster {
 /// Returns the leader, and a node that has to ask it.
 async fn leader_and_follower(cluster: &Cluster) -> [&Node; 2] {
     let leader = cluster.leader(AGES).await.expect("a leader");
-    [leader, cluster.nodes().iter().find(|node| node.id() != leader.id()).expect("there are others")]
+    [
+        leader,
+        cluster.nodes().iter().find(|node| node.id() != leader.id()).expect("there are others"),
+    ]
 }
 
 async fn drop_calls_of_any_store(store: &AnyStore) {
@@ -170,11 +178,13 @@ fn calls_of_operators_can_be_dropped_anywhere() {
     block_on(async {
         let cluster = three_nodes().await;
         let file = path(&scratch, "backup");
-        save_backup(cluster.node(0).backup(Read::Local).await.expect("read"), &file).expect("written");
+        save_backup(cluster.node(0).backup(Read::Local).await.expect("read"), &file)
+            .expect("written");
         let backup = read_backup(&file).expect("a backup");
         let n9 = &NodeId::new("n9").expect("a good name");
         let newcomer = || Member { node: n9.clone(), address: None };
-        let voters = || cluster.nodes().iter().map(|node| Member { node: node.id().clone(), address: None });
+        let voters =
+            || cluster.nodes().iter().map(|node| Member { node: node.id().clone(), address: None });
         for node in leader_and_follower(&cluster).await {
             dropped! { node:
                 node.backup(Read::Linearizable);
@@ -229,7 +239,10 @@ fn changes_that_were_waited_for_in_vain_are_reported_later() {
         };
         assert_eq!(node.metrics().proposals_committed - before, 1, "it has entered the queue once");
         assert_eq!(mirror.changed().await.expect("it runs").len(), 1);
-        assert_eq!(holders.changed().await.expect("it runs").map(|holder| holder.token), Some(lock.token()));
+        assert_eq!(
+            holders.changed().await.expect("it runs").map(|holder| holder.token),
+            Some(lock.token())
+        );
         cluster.end().await;
     });
 }
@@ -270,10 +283,13 @@ fn a_recovery_that_was_polled_once_takes_its_course() {
     });
 }
 
-/// Returns each async method in the sources below a folder, and whether its documentation has a section on cancellation.
+/// Returns each async method in the sources below a folder, and whether its documentation has a
+/// section on cancellation.
 fn async_methods(folder: &Path) -> Vec<(String, bool)> {
     let mut found = Vec::new();
-    for path in std::fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
+    for path in
+        std::fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path())
+    {
         if path.is_dir() {
             found.extend(async_methods(&path));
             continue;
@@ -296,8 +312,9 @@ fn every_async_method_says_what_dropping_it_does_and_is_called_here() {
     assert!(methods.len() > 80, "{methods:?}");
     for (name, is_documented) in methods {
         assert!(is_documented, "`{name}` needs a section `# Cancellation`");
-        let is_called =
-            ['.', ':'].iter().any(|before| include_str!("dropping.rs").contains(&format!("{before}{name}(")));
+        let is_called = ['.', ':']
+            .iter()
+            .any(|before| include_str!("dropping.rs").contains(&format!("{before}{name}(")));
         assert!(is_called, "no test drops `{name}`");
     }
 }
@@ -310,7 +327,10 @@ fn a_write_that_was_polled_once_takes_its_course() {
         let mut events = node.events().expect("room for a reader");
         for n in 0..100 {
             let write = Box::pin(node.set(format!("k{n}"), "v"));
-            assert!(Polled { future: write, left: usize::from(n % 2 == 0) }.await.is_none() || n % 2 == 0);
+            assert!(
+                Polled { future: write, left: usize::from(n % 2 == 0) }.await.is_none()
+                    || n % 2 == 0
+            );
         }
         node.set("last", "v").await.expect("committed");
         let mut told = Vec::new();
@@ -322,9 +342,12 @@ fn a_write_that_was_polled_once_takes_its_course() {
                 }
             }
         }
-        // Those that were polled, and no others. The node has one queue, so they come before the last one.
+        // Those that were polled, and no others. The node has one queue, so they come before the
+        // last one.
         assert_eq!(told.len(), 51, "{told:?}");
-        assert!(told.iter().all(|key| key == "last" || (key[key.len() - 1] - b'0').is_multiple_of(2)));
+        assert!(
+            told.iter().all(|key| key == "last" || (key[key.len() - 1] - b'0').is_multiple_of(2))
+        );
         node.end().await;
     });
 }
@@ -360,10 +383,12 @@ fn events_that_were_waited_for_in_vain_are_told_later() {
 fn a_start_that_is_dropped_anywhere_leaves_address_and_directory_free() {
     let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
-        let (listener, config) = members(1, |config| config.persist(&path(&scratch, "n1"))).remove(0);
+        let (listener, config) =
+            members(1, |config| config.persist(&path(&scratch, "n1"))).remove(0);
         drop(listener);
         for polls in 0.. {
-            let started = Polled { future: Box::pin(Node::start(config.clone())), left: polls }.await;
+            let started =
+                Polled { future: Box::pin(Node::start(config.clone())), left: polls }.await;
             if let Some(node) = started {
                 match node {
                     Ok(node) => {
@@ -371,7 +396,8 @@ fn a_start_that_is_dropped_anywhere_leaves_address_and_directory_free() {
                         node.end().await;
                         break;
                     }
-                    // The one before was dropped a moment ago, and has not ended yet. It does, or this never ends.
+                    // The one before was dropped a moment ago, and has not ended yet. It does, or
+                    // this never ends.
                     Err(error) => assert!(polls < 10_000, "{error}"),
                 }
             }
@@ -453,7 +479,8 @@ fn what_was_acknowledged_is_there_after_all_drivers_were_dropped() {
             let driven = async {
                 let mut nodes = Vec::new();
                 for config in &configs {
-                    let (node, driver) = Node::with_driver(config.clone()).await.expect("it starts");
+                    let (node, driver) =
+                        Node::with_driver(config.clone()).await.expect("it starts");
                     executor.spawn(driver).detach();
                     node.wait_open().await.expect("it can read what it had kept");
                     nodes.push(node);

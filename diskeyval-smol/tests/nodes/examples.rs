@@ -1,4 +1,5 @@
-//! The examples run to their end: what nobody runs breaks unseen. One of them shows that drivers live on another executor.
+//! The examples run to their end: what nobody runs breaks unseen. One of them shows that drivers
+//! live on another executor.
 
 #[path = "../../examples/three_async_nodes.rs"]
 mod three_async_nodes;

@@ -14,7 +14,11 @@ fn a_task_that_polls_by_local_reads_lets_the_driver_on_its_thread_run() {
         let driver = executor.spawn(driver);
         node.wait_serving(AGES).await.expect("it serves");
         assert_eq!(node.get_with("k", Read::Local).await, Ok(None));
-        assert_eq!(node.submit_get("k", Read::Local).try_take(), Some(Ok(None)), "the driver has not run");
+        assert_eq!(
+            node.submit_get("k", Read::Local).try_take(),
+            Some(Ok(None)),
+            "the driver has not run"
+        );
 
         let _write = node.submit(Command::set("k", "v"));
         while node.get_with("k", Read::Local).await == Ok(None) {}

@@ -1,4 +1,5 @@
-//! What a service needs of the handle: comparisons of typed values, TTLs, locks as conditions, registration.
+//! What a service needs of the handle: comparisons of typed values, TTLs, locks as conditions,
+//! registration.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -11,10 +12,17 @@ use serde::{Deserialize, Serialize};
 const S: Duration = Duration::from_secs(1);
 
 /// Runs a test on three nodes, with these further lines of a schedule.
-pub(crate) fn run<F: Future<Output = ()> + 'static>(lines: &str, body: impl FnOnce(Cluster) -> F) -> Outcome {
+pub(crate) fn run<F: Future<Output = ()> + 'static>(
+    lines: &str,
+    body: impl FnOnce(Cluster) -> F,
+) -> Outcome {
     let plan = Plan::parse(&format!("diskeyval schedule 1\nnodes 3\ndelay 500us 1ms\n{lines}\n"))
         .expect("a schedule");
-    Sim::builder().build().expect("possible").run_plan(&plan, &mut Test::new(body)).expect("possible")
+    Sim::builder()
+        .build()
+        .expect("possible")
+        .run_plan(&plan, &mut Test::new(body))
+        .expect("possible")
 }
 
 pub(crate) fn at_leader(call: impl AsyncFnOnce(Node) -> Result<(), Error> + 'static) -> Outcome {
@@ -64,7 +72,9 @@ fn what_was_read_matches_across_versions_and_nothing_else_does() {
         assert!(new.clone().compare_and_set("hold", Some(&read), &other).await?.swapped());
         assert!(!new.compare_and_delete("hold", &read).await?.swapped());
         assert!(
-            old.compare_and_delete("hold", &old.get("hold").await?.expect("it is there")).await?.swapped()
+            old.compare_and_delete("hold", &old.get("hold").await?.expect("it is there"))
+                .await?
+                .swapped()
         );
         Ok(())
     });
@@ -98,8 +108,8 @@ fn each_way_to_write_can_set_keep_and_drop_a_ttl() {
         for (way, by_default) in
             [None, None, None, None, Some(1), Some(1), Some(1), Some(1)].into_iter().enumerate()
         {
-            let [set, keep, drop] =
-                [Expiry::After(S * 550), Expiry::Keep, Expiry::Never].map(|it| node.with_expiry(it));
+            let [set, keep, drop] = [Expiry::After(S * 550), Expiry::Keep, Expiry::Never]
+                .map(|it| node.with_expiry(it));
             for (handle, expected) in
                 [(node.clone(), by_default), (set, Some(5)), (keep, Some(1)), (drop, None)]
             {
@@ -125,7 +135,10 @@ fn each_way_to_write_can_set_keep_and_drop_a_ttl() {
         }
         let ended = node.with_expiry(diskeyval_smol::LeaseId(1));
         assert_eq!(ended.add("k", 1).await, Err(Refusal::LeaseEnded.into()));
-        assert_eq!(ended.compare_and_set("new", Expect::Absent, "").await, Err(Refusal::LeaseEnded.into()));
+        assert_eq!(
+            ended.compare_and_set("new", Expect::Absent, "").await,
+            Err(Refusal::LeaseEnded.into())
+        );
         Ok(())
     });
     assert!(outcome.passed(), "{outcome}");
@@ -134,10 +147,13 @@ fn each_way_to_write_can_set_keep_and_drop_a_ttl() {
 #[test]
 fn scans_may_overlap_run_backwards_and_be_given_up() {
     passes(async |node| {
-        _ = node.batch((0..5).map(|nth| Op::set(format!("k/{nth}"), "v")).collect::<Vec<_>>()).await?;
+        _ = node
+            .batch((0..5).map(|nth| Op::set(format!("k/{nth}"), "v")).collect::<Vec<_>>())
+            .await?;
         let scan = diskeyval_smol::Scan::from(diskeyval_smol::KeyRange::prefix("k/")).limit(2);
         node.scan(scan.clone(), Read::Linearizable).await?;
-        let (mut scans, mut count) = (vec![scan.clone(), scan.clone().reversed(), scan.keys_only()], 0);
+        let (mut scans, mut count) =
+            (vec![scan.clone(), scan.clone().reversed(), scan.keys_only()], 0);
         while !scans.is_empty() {
             let page = node.scan(scans.remove(0), Read::Linearizable).await?;
             _ = node.add("other", 1).await?;
@@ -174,32 +190,40 @@ fn only_the_holder_passes_the_check_of_a_lock() {
                 Ok::<(), Error>(())
             });
             assert_eq!(ignoring.await.err(), (!is_held).then(|| Refusal::LeaseEnded.into()));
-            for (key, _) in
-                node.scan(diskeyval_smol::KeyRange::prefix("lock/"), Read::Linearizable).await?.pairs
+            for (key, _) in node
+                .scan(diskeyval_smol::KeyRange::prefix("lock/"), Read::Linearizable)
+                .await?
+                .pairs
             {
                 node.delete(key).await?;
             }
         }
-        assert_eq!((node.counter("batches").await?, node.get("held").await?), (1, Some("true".into())));
+        assert_eq!(
+            (node.counter("batches").await?, node.get("held").await?),
+            (1, Some("true".into()))
+        );
         Ok(())
     });
 }
 
 #[test]
 fn a_registered_key_goes_and_returns_with_its_process() {
-    let outcome = run("hostile 25s\nat 6s isolate n1 n1 group 1 for 10s strength 0", |cluster| async move {
-        cluster.on_each_node(|node: Node| async move {
-            node.register(format!("replica/{}", node.id()), "", S * 3).await.expect("no refusal lasts");
-            assert_eq!(node.ended().await, Ok(()));
-        });
-        for (at, expected) in [(5, true), (15, false), (24, true)] {
-            cluster.sleep(S * at - cluster.now()).await;
-            let exists = cluster.on_leader(|node: Node| async move {
-                node.readiness().await.and(node.exists("replica/n1").await)
+    let outcome =
+        run("hostile 25s\nat 6s isolate n1 n1 group 1 for 10s strength 0", |cluster| async move {
+            cluster.on_each_node(|node: Node| async move {
+                node.register(format!("replica/{}", node.id()), "", S * 3)
+                    .await
+                    .expect("no refusal lasts");
+                assert_eq!(node.ended().await, Ok(()));
             });
-            assert_eq!(exists.await, Some(Ok(expected)), "at {at} s");
-        }
-    });
+            for (at, expected) in [(5, true), (15, false), (24, true)] {
+                cluster.sleep(S * at - cluster.now()).await;
+                let exists = cluster.on_leader(|node: Node| async move {
+                    node.readiness().await.and(node.exists("replica/n1").await)
+                });
+                assert_eq!(exists.await, Some(Ok(expected)), "at {at} s");
+            }
+        });
     assert!(outcome.passed(), "{outcome}");
 }
 

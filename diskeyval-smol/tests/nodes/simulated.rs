@@ -24,7 +24,8 @@ fn with(faults: &[Fault]) -> Sim {
         .expect("possible")
 }
 
-/// Counts under a lock, without its fencing token. That is wrong if the process is paused for longer than the lock lives.
+/// Counts under a lock, without its fencing token. That is wrong if the process is paused for
+/// longer than the lock lives.
 async fn count_under_a_lock(node: &Node) -> Result<usize, Error> {
     let _lock = node.lock("count", SECOND / 2).await?;
     let next = node.get("count").await?.map_or(0, |found| found.len()) + 1;
@@ -80,7 +81,8 @@ fn a_test_that_does_not_end_fails() {
 fn timers_are_simulated_and_a_dropped_node_goes_on() {
     let body = |cluster: Cluster| async move {
         cluster.sleep(SECOND * 2).await;
-        let never = |node: Node| async move { node.within(SECOND, node.sleep(SECOND * 3600)).await };
+        let never =
+            |node: Node| async move { node.within(SECOND, node.sleep(SECOND * 3600)).await };
         assert_eq!(cluster.on_leader(never).await, Some(None));
         cluster.recovered().await;
         let written = cluster.on_leader(|node: Node| async move { node.set("k", "v").await }).await;
@@ -99,7 +101,8 @@ fn a_call_ends_with_its_process_and_a_service_starts_in_the_next() {
                 starts.set(starts.get() + 1);
                 async {}
             });
-            let ended = cluster.on_leader(|node: Node| async move { node.sleep(SECOND * 10).await }).await;
+            let ended =
+                cluster.on_leader(|node: Node| async move { node.sleep(SECOND * 10).await }).await;
             deaths.set(deaths.get() + usize::from(ended.is_none()));
         }
     };
@@ -114,7 +117,10 @@ fn the_manual_shows_the_test_of_a_service() {
     assert!(example.lines().count() <= 40);
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/src/simulate-your-program.md");
     let page = std::fs::read_to_string(page).expect("the manual");
-    assert!(page.contains(example) && page.contains(include_str!("../../../docs/simulated/clippy.toml")));
+    assert!(
+        page.contains(example)
+            && page.contains(include_str!("../../../docs/simulated/clippy.toml"))
+    );
     assert!(page.contains(include_str!("../../../docs/simulated/config.toml")));
 }
 

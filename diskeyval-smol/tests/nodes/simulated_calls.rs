@@ -19,7 +19,8 @@ fn failure<F: Future<Output = ()> + 'static>(
     schedule: &str,
     body: impl FnOnce(Cluster) -> F,
 ) -> Option<String> {
-    let plan = Plan::parse(&format!("diskeyval schedule 1\nnodes 3\n{schedule}")).expect("a schedule");
+    let plan =
+        Plan::parse(&format!("diskeyval schedule 1\nnodes 3\n{schedule}")).expect("a schedule");
     let outcome = Sim::builder().build().expect("possible").run_plan(&plan, &mut Test::new(body));
     outcome.expect("a possible plan").violation.map(|violation| violation.to_string())
 }
@@ -55,9 +56,9 @@ const N2_IS_CUT_OFF: &str = "hostile 9s\nat 2s isolate n2 n1 group 0 for 5s stre
 /// The leader rejects the first write during a transfer that fails.
 #[test]
 fn a_later_write_settles_a_dropped_one() {
-    let schedule = "noise 1358259325\nhostile 1010332us\ndelay 3418us 20ms\nlease\nmemory\n\
-        at 407178us slow-link n2 n3 group 0 for 83635us strength 57099\n\
-        at 482825us transfer leader n2 group 111 for 1ms strength 49276\n";
+    let schedule = "noise 1358259325\nhostile 1010332us\ndelay 3418us 20ms\nlease\nmemory\nat \
+                    407178us slow-link n2 n3 group 0 for 83635us strength 57099\nat 482825us \
+                    transfer leader n2 group 111 for 1ms strength 49276\n";
     passes(schedule, 0, |store| async move {
         let key = store.id().to_string();
         for _ in 0..30 {
@@ -78,10 +79,14 @@ fn writes_that_nobody_waits_for_do_not_wait_for_each_other() {
         store.sleep(SECOND).await;
         store.set("first", "v").await.expect("committed");
         let began = store.now();
-        (0..15).for_each(|nth| drop(store.submit(Command::set(format!("{}/{nth}", store.id()), "v"))));
+        (0..15)
+            .for_each(|nth| drop(store.submit(Command::set(format!("{}/{nth}", store.id()), "v"))));
         store.set("second", "v").await.expect("committed");
         assert!(store.now() - began < MS * 100, "more than two round trips");
-        assert_eq!(store.count(diskeyval_smol::KeyRange::prefix(format!("{}/", store.id()))).await, Ok(15));
+        assert_eq!(
+            store.count(diskeyval_smol::KeyRange::prefix(format!("{}/", store.id()))).await,
+            Ok(15)
+        );
     });
 }
 
@@ -94,7 +99,12 @@ fn a_lock_that_is_dropped_in_an_outage_is_released_after_it() {
             store.sleep(SECOND).await;
         } else {
             store.sleep(SECOND * 2).await;
-            assert!(store.lock_timeout("job", SECOND, SECOND * 8).await.is_ok_and(|lock| lock.is_some()));
+            assert!(
+                store
+                    .lock_timeout("job", SECOND, SECOND * 8)
+                    .await
+                    .is_ok_and(|lock| lock.is_some())
+            );
         }
     });
 }
@@ -111,10 +121,16 @@ fn calls_of_a_node_that_is_cut_off_return_within_their_timeouts() {
         assert!(store.lock_timeout("job", SECOND, limit).await.is_ok_and(|lock| lock.is_none()));
         assert!(store.submit(Command::set("k", "v")).wait_timeout(limit).await.is_none());
         assert!(
-            hurried.try_lock("job", SECOND).await.is_err() && hurried.update("k", |_| "v").await.is_err()
+            hurried.try_lock("job", SECOND).await.is_err()
+                && hurried.update("k", |_| "v").await.is_err()
         );
         assert!(store.now() - began < limit * 4 + MS * 10, "{:?}", store.now() - began);
-        assert!(store.lock_timeout("job", SECOND, SECOND * 3).await.is_err_and(|error| error.is_retryable()));
+        assert!(
+            store
+                .lock_timeout("job", SECOND, SECOND * 3)
+                .await
+                .is_err_and(|error| error.is_retryable())
+        );
     });
 }
 
@@ -124,16 +140,20 @@ fn no_process_starves_in_its_updates() {
 }
 
 fn update_from_five_processes(noise: u64) {
-    passes(&format!("noise {noise}\nhostile 10s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"), 2, |store| async move {
-        store.sleep(SECOND).await;
-        for _ in 0..60 {
-            store
-                .typed_json()
-                .update("quota", |old: Option<u64>| old.unwrap_or(0) + 1)
-                .await
-                .expect("committed");
-        }
-    });
+    passes(
+        &format!("noise {noise}\nhostile 10s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"),
+        2,
+        |store| async move {
+            store.sleep(SECOND).await;
+            for _ in 0..60 {
+                store
+                    .typed_json()
+                    .update("quota", |old: Option<u64>| old.unwrap_or(0) + 1)
+                    .await
+                    .expect("committed");
+            }
+        },
+    );
 }
 
 #[test]
@@ -150,7 +170,10 @@ fn an_update_that_always_loses_ends_within_its_time_limit() {
         store.sleep(MS * 100).await;
         let began = store.now();
         let lost = store.update("hot", |_| "mine").await;
-        assert!(matches!(lost, Err(Error::Refused(Refusal::Contended { attempts: 10.., .. }))), "{lost:?}");
+        assert!(
+            matches!(lost, Err(Error::Refused(Refusal::Contended { attempts: 10.., .. }))),
+            "{lost:?}"
+        );
         assert!(store.now() - began <= SECOND * 2);
     });
 }
@@ -161,7 +184,8 @@ fn an_update_that_is_no_longer_polled_blocks_no_other() {
         store.sleep(SECOND).await;
         let key = store.id().to_string();
         let has_read = Cell::new(false);
-        let mut stalled = std::pin::pin!(store.update(&key, |_| [u8::from(has_read.replace(true))]));
+        let mut stalled =
+            std::pin::pin!(store.update(&key, |_| [u8::from(has_read.replace(true))]));
         while !has_read.get() {
             assert!(futures_lite::future::poll_once(&mut stalled).await.is_none());
             store.sleep(MS).await;
@@ -276,7 +300,9 @@ fn a_test_that_does_not_end_says_what_it_waits_for() {
             client.lock("job", SECOND * 10).await.expect("it is free").lost().await;
         });
         cluster.sleep(SECOND * 2).await;
-        cluster.on_leader(|node: Node| async move { node.lock("job", SECOND * 10).await.is_ok() }).await;
+        cluster
+            .on_leader(|node: Node| async move { node.lock("job", SECOND * 10).await.is_ok() })
+            .await;
     };
     let failure = failure("hostile 1s\n", body).expect("it does not end");
     assert!(

@@ -1,4 +1,5 @@
-//! Simulated clients are those of production: they get SIGTERM, are deployed, share a name, and have only their rights.
+//! Simulated clients are those of production: they get SIGTERM, are deployed, share a name, and
+//! have only their rights.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -53,7 +54,10 @@ fn a_deploy_replaces_each_replica_once() {
             .supervised()
             .roll_out_clients(access(), 2, old, move |client| graceful(client, "new", new.clone()));
     });
-    assert_eq!(log, ["new web starts", "old ends", "old web starts"].map(|line| [line; 2]).concat());
+    assert_eq!(
+        log,
+        ["new web starts", "old ends", "old web starts"].map(|line| [line; 2]).concat()
+    );
 }
 
 #[test]
@@ -95,13 +99,17 @@ fn a_replica_has_only_its_rights() {
 #[test]
 fn sigterm_keeps_a_plain_lease_for_as_long_as_it_was_promised() {
     for is_promised in [true, false] {
-        let outcome =
-            run("hostile 8s\nat 4s terminate-client leader for 0s client 0", |cluster| async move {
+        let outcome = run(
+            "hostile 8s\nat 4s terminate-client leader for 0s client 0",
+            |cluster| async move {
                 let service = move |client: Client| async move {
                     let (_signals, client) = (client.end_on_signals(), client.with_timeout(10 * S));
                     let lease = client.lease(60 * S).await.expect("a lease");
                     // The next process leaves the key alone.
-                    if matches!(client.add("app/starts", 1).await, Ok(Added::Value { value: 1, .. })) {
+                    if matches!(
+                        client.add("app/starts", 1).await,
+                        Ok(Added::Value { value: 1, .. })
+                    ) {
                         client.set_with("app/shard", "mine", &lease).await.expect("written");
                     }
                     assert!(!is_promised || lease.remaining() > 30 * S);
@@ -110,9 +118,11 @@ fn sigterm_keeps_a_plain_lease_for_as_long_as_it_was_promised() {
                 };
                 cluster.supervised().roll_out_clients(access(), 1, service, service);
                 cluster.sleep(5 * S).await;
-                let is_there = cluster.on_leader(|node: Node| async move { node.exists("app/shard").await });
+                let is_there =
+                    cluster.on_leader(|node: Node| async move { node.exists("app/shard").await });
                 assert_eq!(is_there.await, Some(Ok(is_promised)), "a second after the signal");
-            });
+            },
+        );
         assert!(outcome.passed(), "{outcome}");
     }
 }
@@ -127,7 +137,9 @@ fn read_one_by_one(keys: u32, schedule: &str) -> String {
                 client.sleep(3 * S).await;
                 let read = client
                     .with_timeout(S / 5)
-                    .transaction(|tx| (0..keys).try_for_each(|key| tx.get(key.to_string()).map(drop)))
+                    .transaction(|tx| {
+                        (0..keys).try_for_each(|key| tx.get(key.to_string()).map(drop))
+                    })
                     .await;
                 log.borrow_mut().push(match read {
                     Err(Error::Refused(Refusal::NoQuorum { .. })) => "no quorum".into(),

@@ -81,7 +81,8 @@ fn only_a_supervised_function_ends_its_tasks_and_starts_again() {
                 let (cluster, counts) = shared.clone();
                 counts.0.update(|starts| starts + 1);
                 cluster.spawn(async move {
-                    let _guard = OnDrop(|| counts.1.update(|exits| exits + u32::from(!has_crashed())));
+                    let _guard =
+                        OnDrop(|| counts.1.update(|exits| exits + u32::from(!has_crashed())));
                     std::future::pending::<()>().await;
                 });
                 async move { store.sleep(S * 2).await }
@@ -91,7 +92,10 @@ fn only_a_supervised_function_ends_its_tasks_and_starts_again() {
             platform.on_each_node(service);
             // Each round takes 3 s, also after the faults.
             cluster.sleep(S * 19).await;
-            assert_eq!((counts.0.get(), counts.1.get()), if is_supervised { (4 * 7, 4 * 6) } else { (4, 0) });
+            assert_eq!(
+                (counts.0.get(), counts.1.get()),
+                if is_supervised { (4 * 7, 4 * 6) } else { (4, 0) }
+            );
         }));
     }
 }
@@ -140,7 +144,9 @@ fn a_main_that_returns_after_a_signal_starts_again_with_a_new_node() {
 
 #[test]
 fn a_hung_program_keeps_its_lock_and_a_paused_one_loses_it() {
-    for (fault, is_lost) in [("hang n1 for 8s", false), ("freeze n1 n1 group 1 for 8s strength 0", true)] {
+    for (fault, is_lost) in
+        [("hang n1 for 8s", false), ("freeze n1 n1 group 1 for 8s strength 0", true)]
+    {
         passes(&run(&format!("hostile 12s\nat 2s {fault}"), |cluster| async move {
             let (sender, receiver) = smol::channel::unbounded();
             cluster.on_each_node(move |node: Node| {
@@ -175,7 +181,8 @@ fn a_program_is_blamed_if_it_keeps_ending_its_node() {
 }
 
 fn after_the_faults(patience: Duration, body: impl AsyncFnOnce(Cluster) + 'static) -> Outcome {
-    let sim = Sim::builder().nodes(1).faults([]).time(S).patience(patience).build().expect("possible");
+    let sim =
+        Sim::builder().nodes(1).faults([]).time(S).patience(patience).build().expect("possible");
     sim.run(&mut Test::new(|cluster| async move {
         cluster.recovered().await;
         body(cluster).await;
@@ -185,7 +192,8 @@ fn after_the_faults(patience: Duration, body: impl AsyncFnOnce(Cluster) + 'stati
 #[test]
 fn a_test_can_sleep_until_a_key_of_half_an_hour_has_expired() {
     passes(&after_the_faults(S * 60, async |cluster| {
-        let set = cluster.on_leader(|node: Node| async move { node.set_with("session", "", S * 1800).await });
+        let set = cluster
+            .on_leader(|node: Node| async move { node.set_with("session", "", S * 1800).await });
         set.await.expect("no crash").expect("it serves");
         cluster.sleep(S * 600).await;
         sleep(S * 600).await;
@@ -217,5 +225,8 @@ fn a_test_that_polls_or_is_stuck_runs_out_of_patience() {
         rule_and_minutes(after_the_faults(S * 60, async |_| std::future::pending().await)),
         (Some("P1"), 1)
     );
-    assert_eq!(rule_and_minutes(after_the_faults(S * 60, async |_| sleep(S * 9000).await)), (Some("P1"), 66));
+    assert_eq!(
+        rule_and_minutes(after_the_faults(S * 60, async |_| sleep(S * 9000).await)),
+        (Some("P1"), 66)
+    );
 }

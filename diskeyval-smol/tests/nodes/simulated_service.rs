@@ -21,7 +21,10 @@ fn no_number_is_given_out_twice() {
                 async move {
                     loop {
                         if let Some(number) = next_invoice(&node).await {
-                            assert!(given.borrow_mut().insert(number), "{number} was given out twice");
+                            assert!(
+                                given.borrow_mut().insert(number),
+                                "{number} was given out twice"
+                            );
                         }
                         node.sleep(Duration::from_millis(200)).await;
                     }
@@ -29,7 +32,8 @@ fn no_number_is_given_out_twice() {
             });
             cluster.recovered().await;
             let last = given.borrow().last().copied().unwrap_or(0);
-            let stored = cluster.on_leader(|node: Node| async move { node.counter("invoice").await });
+            let stored =
+                cluster.on_leader(|node: Node| async move { node.counter("invoice").await });
             assert!(stored.await.expect("no more crashes").expect("it serves") >= last);
         });
     }

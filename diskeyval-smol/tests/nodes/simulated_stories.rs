@@ -19,7 +19,11 @@ fn two_locks_are_a_deadlock_only_in_opposite_orders() {
                 let [first, second] = match node.id().as_str() {
                     "n1" => ["hall", "till"],
                     "n2" => second_order,
-                    _ => return drop(node.watch_prefix("orders/").await.expect("it serves").next().await),
+                    _ => {
+                        return drop(
+                            node.watch_prefix("orders/").await.expect("it serves").next().await,
+                        );
+                    }
                 };
                 let _first = node.lock(first, S * 10).await;
                 node.sleep(S).await;
@@ -48,15 +52,18 @@ fn two_locks_are_a_deadlock_only_in_opposite_orders() {
 #[test]
 fn the_store_has_only_the_keys_of_the_program() {
     for has_discovery in [false, true] {
-        Sim::builder().discovery(has_discovery).build().expect("possible").assert_clean(0..2, || {
-            Test::new(|cluster| async move {
-                cluster.on_new_client(|_: diskeyval_smol::Client| async {});
-                cluster.recovered().await;
-                assert_eq!(
-                    cluster.on_leader(|node: Node| async move { node.len().await }).await,
-                    Some(Ok(0))
-                );
-            })
-        });
+        Sim::builder().discovery(has_discovery).build().expect("possible").assert_clean(
+            0..2,
+            || {
+                Test::new(|cluster| async move {
+                    cluster.on_new_client(|_: diskeyval_smol::Client| async {});
+                    cluster.recovered().await;
+                    assert_eq!(
+                        cluster.on_leader(|node: Node| async move { node.len().await }).await,
+                        Some(Ok(0))
+                    );
+                })
+            },
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Tokio's tasks and timers run on simulated time, and whatever else a task waits for fails the run.
+//! Tokio's tasks and timers run on simulated time, and whatever else a task waits for fails the
+//! run.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,7 +14,9 @@ use crate::service_calls::{at_leader, run};
 
 const MS: Duration = Duration::from_millis(1);
 
-fn on_each_node<F: Future<Output = ()> + 'static>(service: impl Fn(Node) -> F + 'static) -> Outcome {
+fn on_each_node<F: Future<Output = ()> + 'static>(
+    service: impl Fn(Node) -> F + 'static,
+) -> Outcome {
     run("hostile 1s", |cluster| async move {
         cluster.on_each_node(service);
         cluster.recovered().await;
@@ -32,7 +35,11 @@ fn tasks_timers_and_channels_follow_the_clock_of_their_process() {
         let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
         tokio::spawn(async move {
             let mut ticks = interval(MS * 1000);
-            while sender.send(timeout(MS * 100, writer.set_with("k", "", MS * 5000)).await).await.is_ok() {
+            while sender
+                .send(timeout(MS * 100, writer.set_with("k", "", MS * 5000)).await)
+                .await
+                .is_ok()
+            {
                 ticks.tick().await;
             }
         });
@@ -41,7 +48,11 @@ fn tasks_timers_and_channels_follow_the_clock_of_their_process() {
         }
         drop(receiver);
         sleep(MS * 20_000).await;
-        assert!((MS * 23_000..MS * 23_060).contains(&by_tokio.elapsed()), "{:?}", by_tokio.elapsed());
+        assert!(
+            (MS * 23_000..MS * 23_060).contains(&by_tokio.elapsed()),
+            "{:?}",
+            by_tokio.elapsed()
+        );
         assert_eq!(by_tokio.elapsed(), node.now() - began);
         assert!(!node.exists("k").await?);
         Ok(())
@@ -94,10 +105,15 @@ fn blocking_closures_run_in_their_order_and_their_panics_fail_the_run() {
     let service = |node: Node| async move {
         let count = Arc::new(AtomicU64::new(0));
         for round in 0..100 {
-            let next = |count: Arc<AtomicU64>| spawn_blocking(move || count.fetch_add(1, Ordering::Relaxed));
+            let next = |count: Arc<AtomicU64>| {
+                spawn_blocking(move || count.fetch_add(1, Ordering::Relaxed))
+            };
             let (first, second) = (next(count.clone()), tokio::spawn(next(count.clone())));
             assert_eq!(count.load(Ordering::Relaxed), 2 * round, "no closure runs beside a task");
-            assert_eq!((second.await.unwrap().unwrap(), first.await.unwrap()), (2 * round + 1, 2 * round));
+            assert_eq!(
+                (second.await.unwrap().unwrap(), first.await.unwrap()),
+                (2 * round + 1, 2 * round)
+            );
             _ = node.add("sum", 1).await;
         }
     };
@@ -135,7 +151,9 @@ fn a_seed_repeats_or_says_where_it_differs() {
             cluster.on_each_node(move |node: Node| async move {
                 tokio::spawn(async move {
                     loop {
-                        _ = node.set(format!("id/{}", id(&node)), format!("{:?}", node.time_of_day())).await;
+                        _ = node
+                            .set(format!("id/{}", id(&node)), format!("{:?}", node.time_of_day()))
+                            .await;
                         sleep(MS * 500).await;
                     }
                 });
@@ -146,5 +164,8 @@ fn a_seed_repeats_or_says_where_it_differs() {
     let sim = Sim::builder().nodes(3).time(MS * 3000).build().expect("possible");
     assert_eq!(sim.difference(1, || test(Node::random_id)), None);
     let difference = sim.difference(1, || test(|_| OUTSIDE.fetch_add(1, Ordering::Relaxed).into()));
-    assert!(difference.as_ref().is_some_and(|it| it.contains("asked for `id/0`")), "{difference:?}");
+    assert!(
+        difference.as_ref().is_some_and(|it| it.contains("asked for `id/0`")),
+        "{difference:?}"
+    );
 }

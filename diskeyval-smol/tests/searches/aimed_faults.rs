@@ -1,4 +1,5 @@
-//! Each fault that is aimed at programs reveals its bug. `.ci/release examples` also tries the cures with many seeds.
+//! Each fault that is aimed at programs reveals its bug. `.ci/release examples` also tries the
+//! cures with many seeds.
 
 #[path = "../../examples/aimed_faults/programs.rs"]
 mod programs;
@@ -20,7 +21,8 @@ fn each_bug_is_found_by_default_and_needs_its_fault() {
         assert!(cured.passed(), "the cure for {fault}: {cured}");
         // A rollout with discovery also sends signals and deploys.
         let is_of_rollout = ["terminate", "deploy"].contains(&fault);
-        let is_cause = |line: String| line.contains(fault) || is_of_rollout && line.contains("discovery");
+        let is_cause =
+            |line: String| line.contains(fault) || is_of_rollout && line.contains("discovery");
         failure.plan.deeds.retain(|deed| !is_cause(deed.to_string()));
         let without = sim.run_plan(&failure.plan, &mut test(true)).expect("possible");
         assert!(without.passed(), "without {fault}: {without}");

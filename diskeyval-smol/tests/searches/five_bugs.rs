@@ -1,4 +1,5 @@
-//! The simulator finds the bugs of the example with its default settings. `.ci/release examples` tries more seeds.
+//! The simulator finds the bugs of the example with its default settings. `.ci/release examples`
+//! tries more seeds.
 
 #[path = "../../examples/five_bugs/service.rs"]
 mod service;
@@ -33,10 +34,13 @@ fn the_correct_service_passes() {
 /// As the fuzz target in the manual.
 #[test]
 fn the_correct_service_passes_with_the_bytes_of_a_fuzzer() {
-    let sim = Sim::builder().nodes(3).time(std::time::Duration::from_secs(5)).build().expect("possible");
+    let sim =
+        Sim::builder().nodes(3).time(std::time::Duration::from_secs(5)).build().expect("possible");
     for bytes in [Vec::new(), (0..=255).cycle().step_by(37).take(20_000).collect()] {
-        let outcome =
-            sim.run_plan(&sim.plan_of_bytes(&bytes), &mut Test::new(|cluster| service::test(cluster, None)));
+        let outcome = sim.run_plan(
+            &sim.plan_of_bytes(&bytes),
+            &mut Test::new(|cluster| service::test(cluster, None)),
+        );
         let outcome = outcome.expect("a possible plan");
         assert!(outcome.passed(), "{outcome}");
     }

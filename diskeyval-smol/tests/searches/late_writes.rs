@@ -29,10 +29,13 @@ async fn replica(client: Client, is_fenced: bool) {
 }
 
 async fn check_tokens(node: Node, tokens: Rc<RefCell<BTreeMap<u64, u64>>>) {
-    let Ok(mut watcher) = node.with_timeout(60 * S).watch(KeyRange::one("app/token")).await else { return };
+    let Ok(mut watcher) = node.with_timeout(60 * S).watch(KeyRange::one("app/token")).await else {
+        return;
+    };
     while let Some(event) = watcher.next().await {
         let WatchEvent::Update(update) = event else { continue };
-        let token = String::from_utf8_lossy(&update.value.expect("a value")).parse().expect("a token");
+        let token =
+            String::from_utf8_lossy(&update.value.expect("a value")).parse().expect("a token");
         tokens.borrow_mut().insert(update.revision, token);
         assert!(tokens.borrow().values().is_sorted(), "a former holder has written `app/token`");
     }
@@ -42,12 +45,17 @@ fn hunt(seeds: u64, is_fenced: bool) -> Hunted {
     let test = move |cluster: Cluster| async move {
         let access = ["app/", "lock/3/top/"]
             .map(|prefix| ClientAccess::to_write("web").expect("a name").prefix(prefix));
-        let (service, tokens) = (move |client| replica(client, is_fenced), Rc::<RefCell<_>>::default());
+        let (service, tokens) =
+            (move |client| replica(client, is_fenced), Rc::<RefCell<_>>::default());
         cluster.supervised().roll_out_clients(access, 2, service, service);
         cluster.on_each_node(move |node| check_tokens(node, tokens.clone()));
         cluster.recovered().await;
     };
-    Sim::builder().build().expect("possible").hunt(0..seeds, || Test::new(test)).expect("there are seeds")
+    Sim::builder()
+        .build()
+        .expect("possible")
+        .hunt(0..seeds, || Test::new(test))
+        .expect("there are seeds")
 }
 
 #[test]

@@ -14,17 +14,23 @@ const S: Duration = Duration::from_secs(1);
 fn a_former_holder_cannot_change_the_store() {
     let test = |checks: bool| {
         Test::new(move |cluster| async move {
-            let tokens = std::rc::Rc::new(std::cell::RefCell::new(std::collections::BTreeMap::new()));
+            let tokens =
+                std::rc::Rc::new(std::cell::RefCell::new(std::collections::BTreeMap::new()));
             cluster.on_each_node(move |node: Node| {
                 let tokens = tokens.clone();
                 async move {
                     let mut campaign = node.campaign("job", S * 3);
                     while let Some(Ok(lock)) = campaign.next().await {
                         node.sleep(S / 5).await;
-                        let ops = checks.then(|| lock.check()).into_iter().chain([Op::set("work", "")]);
-                        let written = node.batch(ops.collect::<Vec<_>>()).await.ok().filter(|it| it.applied);
+                        let ops =
+                            checks.then(|| lock.check()).into_iter().chain([Op::set("work", "")]);
+                        let written =
+                            node.batch(ops.collect::<Vec<_>>()).await.ok().filter(|it| it.applied);
                         tokens.borrow_mut().extend(written.map(|it| (it.revision, lock.token())));
-                        assert!(tokens.borrow().values().is_sorted(), "a former holder has written");
+                        assert!(
+                            tokens.borrow().values().is_sorted(),
+                            "a former holder has written"
+                        );
                     }
                 }
             });
@@ -32,7 +38,8 @@ fn a_former_holder_cannot_change_the_store() {
         })
     };
     let sim = Sim::builder().nodes(3).time(S * 8).build().expect("possible");
-    let failure = sim.hunt(0..100, || test(false)).expect("seeds").failure.expect("it has no check");
+    let failure =
+        sim.hunt(0..100, || test(false)).expect("seeds").failure.expect("it has no check");
     assert!(failure.to_string().contains("a former holder"), "{failure}");
     sim.assert_clean(0..failure.seed + 3, || test(true));
 }

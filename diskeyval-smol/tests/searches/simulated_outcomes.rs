@@ -34,12 +34,17 @@ fn seen<T>(result: Result<T, Error>) -> Result<T, Error> {
 
 /// Returns the outcomes in the rows of the manual's table that end with this text.
 fn listed(end: &str) -> BTreeSet<String> {
-    let page =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/internals/simulator.md"))
-            .expect("the manual");
-    let section =
-        page.split("\n## ").find(|section| section.starts_with("Outcomes of calls")).expect("the section");
-    let cells = section.lines().filter(|row| row.ends_with(end)).filter_map(|row| row.split('|').nth(2));
+    let page = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/internals/simulator.md"
+    ))
+    .expect("the manual");
+    let section = page
+        .split("\n## ")
+        .find(|section| section.starts_with("Outcomes of calls"))
+        .expect("the section");
+    let cells =
+        section.lines().filter(|row| row.ends_with(end)).filter_map(|row| row.split('|').nth(2));
     cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(Into::into).collect()
 }
 
@@ -48,8 +53,12 @@ async fn write_and_read(store: &AnyStore) -> Result<(), Error> {
     store.set_with(&key, "", S * 5).await?;
     store.get(&key).await?;
     see("page.next", store.scan(KeyRange::prefix("k/"), Read::Linearizable).await?.next.is_some());
-    let newest = store.scan(Scan::from(KeyRange::prefix("k/")).limit(4), Read::Linearizable).await?;
-    assert!(newest.pairs.len() == 4 || newest.next.is_none(), "a page of a chosen length is never short");
+    let newest =
+        store.scan(Scan::from(KeyRange::prefix("k/")).limit(4), Read::Linearizable).await?;
+    assert!(
+        newest.pairs.len() == 4 || newest.next.is_none(),
+        "a page of a chosen length is never short"
+    );
     let mut runs = 0;
     let done = store.transaction(|tx| {
         seen(tx.get(&key))?;
@@ -133,15 +142,24 @@ fn the_manual_lists_every_refusal_doubt_and_notice() {
     let all = listed("|");
     for (source, name, prefix) in [
         (include_str!("../../../diskeyval-core/proto/src/types/error.rs"), "Refusal", ""),
-        (include_str!("../../../diskeyval-core/proto/src/types/error/doubt.rs"), "Doubt", "Doubt::"),
+        (
+            include_str!("../../../diskeyval-core/proto/src/types/error/doubt.rs"),
+            "Doubt",
+            "Doubt::",
+        ),
         (include_str!("../../../diskeyval-core/host/src/api/notice.rs"), "Notice", "Notice::"),
     ] {
         let (_, body) = source.split_once(&format!("pub enum {name} {{")).expect(name);
         let lines = body.lines().take_while(|line| *line != "}");
-        for variant in
-            lines.filter_map(|line| line.strip_prefix("    ")).map(first_word).filter(|word| !word.is_empty())
+        for variant in lines
+            .filter_map(|line| line.strip_prefix("    "))
+            .map(first_word)
+            .filter(|word| !word.is_empty())
         {
-            assert!(all.contains(&format!("{prefix}{variant}")), "simulator.md lacks {name}::{variant}");
+            assert!(
+                all.contains(&format!("{prefix}{variant}")),
+                "simulator.md lacks {name}::{variant}"
+            );
         }
     }
 }

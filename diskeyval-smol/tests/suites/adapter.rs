@@ -1,5 +1,5 @@
-//! This adapter, as the suites start it. They send requests from threads of its own, which block on each
-//! answer.
+//! This adapter, as the suites start it. They send requests from threads of its own, which block on
+//! each answer.
 
 use std::time::Duration;
 

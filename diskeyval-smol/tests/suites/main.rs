@@ -1,4 +1,5 @@
-//! The suites that every adapter has to pass. They start this program again, so it has no test harness.
+//! The suites that every adapter has to pass. They start this program again, so it has no test
+//! harness.
 
 mod adapter;
 #[path = "../common/mod.rs"]

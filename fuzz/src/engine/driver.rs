@@ -1,13 +1,14 @@
-//! Runs one engine, and checks the contract: which effects are allowed, in which order, and how much the
-//! engine may hold.
+//! Runs one engine, and checks the contract: which effects are allowed, in which order, and how
+//! much the engine may hold.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
-    Answer, CloseReason, Config, ConnId, DialError, DialId, DiskDone, DiskError, DiskOp, Effect, Engine,
-    Input, Instant, Limits, NodeId, OpId, Origin, Persistence, Request, Seed, Settings, Ticket,
+    Answer, CloseReason, Config, ConnId, DialError, DialId, DiskDone, DiskError, DiskOp, Effect,
+    Engine, Input, Instant, Limits, NodeId, OpId, Origin, Persistence, Request, Seed, Settings,
+    Ticket,
 };
 use diskeyval_proto::inspect::decode::{Format, Frames};
 use diskeyval_proto::inspect::forge;
@@ -72,8 +73,8 @@ fn limits() -> Limits {
 }
 
 impl Driver {
-    /// Creates a node with the first name, and the others as its peers. They are its initial members, or
-    /// those of the cluster that it joins.
+    /// Creates a node with the first name, and the others as its peers. They are its initial
+    /// members, or those of the cluster that it joins.
     pub(super) fn new(names: &[&str], is_on_disk: bool, joins: bool) -> Driver {
         let own = names.first().expect("a name");
         let mut config = Config::new(own).expect("a good name").listen("own", 1).bootstrap();
@@ -181,7 +182,10 @@ impl Driver {
         if let Origin::Dialled(dial) = origin {
             self.dials.retain(|(open, _)| *open != dial);
         }
-        self.conns.insert(conn, Wire { unsent: 0, heard: Frames::up_to(MAX_FRAME), said: VecDeque::new() });
+        self.conns.insert(
+            conn,
+            Wire { unsent: 0, heard: Frames::up_to(MAX_FRAME), said: VecDeque::new() },
+        );
         self.give(Input::Opened { conn, who, origin });
         conn
     }
@@ -239,7 +243,8 @@ impl Driver {
         }
         self.turn();
         let mut turns = 0;
-        while self.inputs.is_empty() && self.engine.deadline().is_some_and(|due| due.at <= self.now) {
+        while self.inputs.is_empty() && self.engine.deadline().is_some_and(|due| due.at <= self.now)
+        {
             turns += 1;
             let due = self.engine.deadline();
             assert!(turns < MOST_TURNS, "it wants to be woken at once, again and again: {due:?}");
@@ -272,13 +277,18 @@ impl Driver {
                 self.last_dial = Some(dial);
                 self.dials.push((dial, peer));
             }
-            Effect::Send { conn, .. } | Effect::Close { conn, .. } if self.gone.contains(&conn) => {}
+            Effect::Send { conn, .. } | Effect::Close { conn, .. } if self.gone.contains(&conn) => {
+            }
             Effect::Send { conn, bytes } => {
-                let wire = self.conns.get_mut(&conn).unwrap_or_else(|| panic!("{conn} does not stand"));
+                let wire =
+                    self.conns.get_mut(&conn).unwrap_or_else(|| panic!("{conn} does not stand"));
                 wire.unsent += bytes.len();
                 wire.heard.push(bytes);
                 while let Some(frame) = wire.heard.next_frame().expect("no frame is too large") {
-                    assert!(Format::Frame.decode(&frame).is_some(), "nobody understands {frame:x?}");
+                    assert!(
+                        Format::Frame.decode(&frame).is_some(),
+                        "nobody understands {frame:x?}"
+                    );
                     if let Some(said) = Said::parse(&frame) {
                         wire.said.push_front(said);
                     }
@@ -287,11 +297,18 @@ impl Driver {
                 assert_eq!(wire.heard.unread(), 0, "a part of a frame is sent");
             }
             Effect::Close { conn, .. } => {
-                assert!(self.conns.remove(&conn).is_some(), "{conn} does not stand, and is to be closed");
+                assert!(
+                    self.conns.remove(&conn).is_some(),
+                    "{conn} does not stand, and is to be closed"
+                );
             }
             Effect::Disk { op, what } => {
                 assert!(self.is_on_disk, "it has no disk: {what:?}");
-                assert!(self.next_op.is_none_or(|next| op.0 == next), "{op}, and {:?} is next", self.next_op);
+                assert!(
+                    self.next_op.is_none_or(|next| op.0 == next),
+                    "{op}, and {:?} is next",
+                    self.next_op
+                );
                 self.next_op = Some(op.0 + 1);
                 self.ops.push_back((op, what));
             }
@@ -337,8 +354,8 @@ impl Driver {
         }
     }
 
-    /// The disk carries out everything, and time passes: every request must be answered, whatever the peers
-    /// have sent.
+    /// The disk carries out everything, and time passes: every request must be answered, whatever
+    /// the peers have sent.
     pub(super) fn end(&mut self) {
         self.turn();
         for _ in 0..400 {

@@ -30,7 +30,8 @@ impl Said {
         let mut number = || read_varint(&mut rest);
         Some(match *kind {
             [5, 2] => {
-                let (_term, _configuration, _commit) = (number()?, (number()?, number()?), number()?);
+                let (_term, _configuration, _commit) =
+                    (number()?, (number()?, number()?), number()?);
                 let mut small = || u64::try_from(number()?).ok();
                 Said::Heartbeat { round: small()?, compare_at: small()? }
             }
@@ -54,9 +55,13 @@ impl Said {
     }
 }
 
-/// Answers a message of the engine. A follower with an empty log needs a snapshot, and acknowledges its
-/// chunks, mostly all of them.
-pub(super) fn answer(driver: &mut Driver, conn: ConnId, chance: &mut Unstructured<'_>) -> Result<()> {
+/// Answers a message of the engine. A follower with an empty log needs a snapshot, and acknowledges
+/// its chunks, mostly all of them.
+pub(super) fn answer(
+    driver: &mut Driver,
+    conn: ConnId,
+    chance: &mut Unstructured<'_>,
+) -> Result<()> {
     let which = chance.arbitrary::<u8>()?.into();
     match driver.take_said(conn, which) {
         Some(said) => answer_this(driver, conn, said, chance),
@@ -72,13 +77,19 @@ pub(super) fn answer_all(driver: &mut Driver) {
             if let Said::Append { .. } = said {
                 driver.give(Input::Received { conn, bytes: forge::appended(term, last.index) });
             } else {
-                answer_this(driver, conn, said, &mut Unstructured::new(&HONEST)).expect("enough choices");
+                answer_this(driver, conn, said, &mut Unstructured::new(&HONEST))
+                    .expect("enough choices");
             }
         }
     }
 }
 
-fn answer_this(driver: &mut Driver, conn: ConnId, said: Said, chance: &mut Unstructured<'_>) -> Result<()> {
+fn answer_this(
+    driver: &mut Driver,
+    conn: ConnId,
+    said: Said,
+    chance: &mut Unstructured<'_>,
+) -> Result<()> {
     let (vitals, hash) = (driver.engine().vitals(), driver.engine().status().state_hash);
     let term = vitals.term;
     let bytes = match said {
@@ -95,22 +106,38 @@ fn answer_this(driver: &mut Driver, conn: ConnId, said: Said, chance: &mut Unstr
         }
         Said::Heartbeat { round, compare_at } => {
             let hash = if chance.arbitrary()? { hash } else { 1 };
-            let confirmed = word(&[6, 4, term.0.into(), round.into(), 1, compare_at.into(), hash], None);
+            let confirmed =
+                word(&[6, 4, term.0.into(), round.into(), 1, compare_at.into(), hash], None);
             framed(&confirmed).into()
         }
         Said::Question { kind, number, attempt } => {
             let (why, name) = (chance.int_in_range(0..=8u8)?, name(chance)?);
             let is_granted: bool = chance.arbitrary()?;
-            framed(&reply(kind, number.into(), attempt, is_granted.then_some(vitals.commit), why, &name))
-                .into()
+            framed(&reply(
+                kind,
+                number.into(),
+                attempt,
+                is_granted.then_some(vitals.commit),
+                why,
+                &name,
+            ))
+            .into()
         }
     };
     driver.give(Input::Received { conn, bytes });
     Ok(())
 }
 
-/// Returns the answer of a leader to a request: the entry with the result, or the reason for a refusal.
-fn reply(kind: u8, number: u128, attempt: u64, done: Option<Index>, why: u8, name: &NodeId) -> Vec<u8> {
+/// Returns the answer of a leader to a request: the entry with the result, or the reason for a
+/// refusal.
+fn reply(
+    kind: u8,
+    number: u128,
+    attempt: u64,
+    done: Option<Index>,
+    why: u8,
+    name: &NodeId,
+) -> Vec<u8> {
     let reason = u128::from(why);
     match (kind, done) {
         // The result of a write comes with the log, and that of a transfer with the next election.
@@ -158,7 +185,8 @@ mod tests {
             let peer = NodeId::new("n2").expect("a good name");
             let conn = meet(&mut driver, peer, Origin::Accepted, |_| {});
             driver.settle();
-            state::hand_over(&mut driver, conn, &mut Unstructured::new(&HONEST)).expect("enough choices");
+            state::hand_over(&mut driver, conn, &mut Unstructured::new(&HONEST))
+                .expect("enough choices");
             driver.settle();
             elect(&mut driver);
             let mut all = Vec::new();

@@ -2,7 +2,9 @@
 
 use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
-use diskeyval_core::{ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, NodeId, Term};
+use diskeyval_core::{
+    ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, NodeId, Term,
+};
 use diskeyval_proto::inspect::forge;
 use diskeyval_proto::inspect::state::State;
 
@@ -11,12 +13,17 @@ use super::driver::Driver;
 /// Nodes compare their states at each multiple of this index.
 const COMPARED_AT: u64 = 1024;
 
-/// Sends a snapshot that is ahead of the engine, or not, in chunks, of which some may be missing or wrong.
-pub(super) fn hand_over(driver: &mut Driver, conn: ConnId, chance: &mut Unstructured<'_>) -> Result<()> {
+/// Sends a snapshot that is ahead of the engine, or not, in chunks, of which some may be missing or
+/// wrong.
+pub(super) fn hand_over(
+    driver: &mut Driver,
+    conn: ConnId,
+    chance: &mut Unstructured<'_>,
+) -> Result<()> {
     let (vitals, status) = (driver.engine().vitals(), driver.engine().status());
     let cluster = status.cluster_id.unwrap_or(ClusterId(1));
-    // A new cluster that was forced from one node has far higher indexes, which cannot be reached entry by
-    // entry.
+    // A new cluster that was forced from one node has far higher indexes, which cannot be reached
+    // entry by entry.
     let ahead = u64::from(chance.int_in_range(0..=40u8)?);
     let last = match vitals.commit.0.min(COMPARED_AT) {
         early if ahead > 36 && early < 1000 => COMPARED_AT - ahead % 4,
@@ -40,7 +47,8 @@ pub(super) fn hand_over(driver: &mut Driver, conn: ConnId, chance: &mut Unstruct
             true => bytes.len(),
             false => at + chance.int_in_range(1..=bytes.len() - at)?,
         };
-        let piece = forge::piece(term, cluster, last, at as u64, end == bytes.len(), bytes.slice(at..end));
+        let piece =
+            forge::piece(term, cluster, last, at as u64, end == bytes.len(), bytes.slice(at..end));
         if !chance.ratio(1u8, 16u8)? {
             driver.give(Input::Received { conn, bytes: piece });
         }

@@ -1,4 +1,5 @@
-//! Runs all targets with the inputs in `corpus`: those that once failed, and those with the best coverage.
+//! Runs all targets with the inputs in `corpus`: those that once failed, and those with the best
+//! coverage.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -26,15 +27,18 @@ fn folder(name: &str) -> PathBuf {
 
 fn names(folder: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(folder).unwrap_or_else(|why| panic!("{}: {why}", folder.display()));
-    entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned()).collect()
+    entries
+        .map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned())
+        .collect()
 }
 
 fn targets() -> BTreeSet<String> {
     TARGETS.iter().map(|(name, _)| (*name).to_owned()).collect()
 }
 
-/// Runs every input that once failed, and 20 further inputs of each target. With `DISKEYVAL_THOROUGH`, as in `.ci/release`, runs all.
-/// Uses all cores, since whole clusters take long. If an input fails, its file is named.
+/// Runs every input that once failed, and 20 further inputs of each target. With
+/// `DISKEYVAL_THOROUGH`, as in `.ci/release`, runs all. Uses all cores, since whole clusters take
+/// long. If an input fails, its file is named.
 #[test]
 fn stored_inputs_pass() {
     let most = repeats(20, usize::MAX);
@@ -44,7 +48,10 @@ fn stored_inputs_pass() {
         let (found, others): (Vec<_>, Vec<_>) =
             names(&corpus).into_iter().partition(|file| file.starts_with("found-"));
         let step = others.len().div_ceil(most).max(1);
-        found.into_iter().chain(others.into_iter().step_by(step)).map(move |file| (corpus.join(file), run))
+        found
+            .into_iter()
+            .chain(others.into_iter().step_by(step))
+            .map(move |file| (corpus.join(file), run))
     };
     let files: Vec<_> = TARGETS.iter().flat_map(files_of).collect();
     assert!(files.len() >= 50, "only {} are left", files.len());
@@ -69,8 +76,9 @@ fn stored_valid_inputs_are_still_valid() {
     let kept = |target: &str, prefix: &str| -> Vec<(String, Vec<u8>)> {
         let corpus = folder("corpus").join(target);
         let files = names(&corpus).into_iter().filter(|file| file.starts_with(prefix));
-        let files: Vec<_> =
-            files.map(|file| (file.clone(), fs::read(corpus.join(file)).expect("readable"))).collect();
+        let files: Vec<_> = files
+            .map(|file| (file.clone(), fs::read(corpus.join(file)).expect("readable")))
+            .collect();
         assert!(!files.is_empty(), "{target}: {prefix}");
         files
     };
@@ -85,11 +93,16 @@ fn stored_valid_inputs_are_still_valid() {
         let bytes = &kept("words", name)[0].1[1..];
         assert!(format.decode(&Bytes::copy_from_slice(bytes)).is_some(), "{name}");
     }
-    for (file, bytes) in kept("schedule", "").into_iter().filter(|(file, _)| !file.starts_with("found-")) {
+    for (file, bytes) in
+        kept("schedule", "").into_iter().filter(|(file, _)| !file.starts_with("found-"))
+    {
         let text = str::from_utf8(&bytes).expect("a text");
         assert_eq!(Plan::parse(text).err().map(|why| why.to_string()), None, "{file}");
     }
-    assert_eq!(lines::read(&kept("history", "all-kinds")[0].1[..]).err().map(|why| why.to_string()), None);
+    assert_eq!(
+        lines::read(&kept("history", "all-kinds")[0].1[..]).err().map(|why| why.to_string()),
+        None
+    );
     let state = &kept("state", "golden")[0].1[2..];
     assert!(Format::State.decode(&Bytes::copy_from_slice(state)).is_some());
     for (file, bytes) in kept("certificate", "") {
@@ -114,7 +127,10 @@ fn each_target_has_a_file_for_the_fuzzer() {
     for (name, _) in TARGETS {
         let file = folder("fuzz_targets").join(format!("{name}.rs"));
         let source = fs::read_to_string(file).expect("readable");
-        assert!(source.contains(&format!("diskeyval_fuzz::{name}::run(bytes)")), "{name} runs another");
+        assert!(
+            source.contains(&format!("diskeyval_fuzz::{name}::run(bytes)")),
+            "{name} runs another"
+        );
         let unpacks = source.contains(&format!("corpus::unpack(\"{name}\")"));
         assert_eq!(unpacks, PACKED.contains(name), "{name} must unpack its archive if it has one");
         assert!(manifest.contains(&format!("name = \"{name}\"")), "{name} is not in the manifest");

@@ -1,4 +1,5 @@
-//! Sends frames through real TLS, in memory. The frames must arrive unchanged, however the stream is split.
+//! Sends frames through real TLS, in memory. The frames must arrive unchanged, however the stream
+//! is split.
 
 use std::io::{ErrorKind, Read, Write};
 
@@ -56,8 +57,8 @@ impl End {
     }
 }
 
-/// Returns both ends of a connection with the project's TLS settings. The handshake is transferred byte by
-/// byte.
+/// Returns both ends of a connection with the project's TLS settings. The handshake is transferred
+/// byte by byte.
 fn connected() -> [End; 2] {
     let ca = Authority::new("ca").expect("a CA");
     let policy = |name: &str| {
@@ -66,7 +67,8 @@ fn connected() -> [End; 2] {
         let tls = Tls { cert: issued.cert_pem, key: issued.key_pem, ca: ca.cert_pem().to_owned() };
         Policy::from_pem(&tls, &id).expect("a policy")
     };
-    let client = ClientConnection::new(policy("n1").client_config(), server_name()).expect("a client");
+    let client =
+        ClientConnection::new(policy("n1").client_config(), server_name()).expect("a client");
     let server = ServerConnection::new(policy("n2").server_config()).expect("a server");
     let mut ends = [End::new(client), End::new(server)];
     while ends.iter().any(|end| end.tls.wants_write()) {
@@ -93,7 +95,10 @@ fn a_frame_of_each_kind_cut_at_every_byte_is_the_same_frame() {
                 let wire = ends[from].send(&framed(&body));
                 let to = &mut ends[1 - from];
                 to.receive(&wire[..cut]);
-                assert!(cut == wire.len() || to.next().is_none(), "{kind} has come before its end has");
+                assert!(
+                    cut == wire.len() || to.next().is_none(),
+                    "{kind} has come before its end has"
+                );
                 to.receive(&wire[cut..]);
                 assert_eq!(to.next().as_deref(), Some(&body[..]), "{kind}, cut at byte {cut}");
                 assert_eq!(to.next(), None);
@@ -106,7 +111,8 @@ fn a_frame_of_each_kind_cut_at_every_byte_is_the_same_frame() {
     }
 }
 
-/// In both directions, with the plain text split at every byte, so that each part has its own TLS record.
+/// In both directions, with the plain text split at every byte, so that each part has its own TLS
+/// record.
 #[test]
 fn a_frame_of_each_kind_in_two_records_is_the_same_frame() {
     let mut ends = connected();
@@ -114,14 +120,19 @@ fn a_frame_of_each_kind_in_two_records_is_the_same_frame() {
         let frame = framed(&body);
         for from in [0, 1] {
             for cut in 0..=frame.len() {
-                let [first, second] = [&frame[..cut], &frame[cut..]].map(|part| ends[from].send(part));
+                let [first, second] =
+                    [&frame[..cut], &frame[cut..]].map(|part| ends[from].send(part));
                 ends[1 - from].receive(&first);
                 assert!(
                     cut == frame.len() || ends[1 - from].next().is_none(),
                     "{kind} has come before its end has"
                 );
                 ends[1 - from].receive(&second);
-                assert_eq!(ends[1 - from].next().as_deref(), Some(&body[..]), "{kind}, cut at byte {cut}");
+                assert_eq!(
+                    ends[1 - from].next().as_deref(),
+                    Some(&body[..]),
+                    "{kind}, cut at byte {cut}"
+                );
                 assert_eq!(ends[1 - from].next(), None);
             }
         }

@@ -1,4 +1,5 @@
-//! Checks the encoder of the fuzz targets against the engine, of which the encoder itself knows nothing.
+//! Checks the encoder of the fuzz targets against the engine, of which the encoder itself knows
+//! nothing.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,9 @@ fn every_service_message_is_written_so_that_a_node_decodes_it() {
     let scene = scene();
     let mut missing: BTreeSet<usize> = (0..SERVICE_MESSAGES).collect();
     for seed in 0..200_000 {
-        let Ok(body) = whole_frame(&scene, &mut Unstructured::new(&noise(seed, 64))) else { continue };
+        let Ok(body) = whole_frame(&scene, &mut Unstructured::new(&noise(seed, 64))) else {
+            continue;
+        };
         if let [SERVICE, number, ..] = body[..]
             && Format::Frame.decode(&body.into()).is_some()
             && missing.remove(&number.into())

@@ -9,8 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Fault, Input,
-    Instant, Metrics, NodeId, OpId,
+    Address, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Fault,
+    Input, Instant, Metrics, NodeId, OpId,
 };
 
 use crate::api::handle::{NodeShared, Promise, Watchdog, note_driver_thread};
@@ -39,8 +39,8 @@ type Deliver = dyn Fn(&[Event], &mut dyn FnMut()) + Send + Sync;
 ///
 /// Then drop the sockets, and call [`finish`](Driver::finish).
 ///
-/// Dropping the driver before ends the node as [`StopReason::Crashed`], without notice to its peers. A disk
-/// operation under way keeps the directory locked until it is done.
+/// Dropping the driver before ends the node as [`StopReason::Crashed`], without notice to its
+/// peers. A disk operation under way keeps the directory locked until it is done.
 #[must_use = "the node runs only while this takes turns"]
 pub struct Driver {
     turns: Turns<Promise>,
@@ -55,7 +55,8 @@ pub struct Driver {
     ending: Ending,
 }
 
-/// The periodic check for new certificate files. Reading files may block, so each check has a thread.
+/// The periodic check for new certificate files. Reading files may block, so each check has a
+/// thread.
 struct FileCheck {
     interval: Duration,
     due_at: Instant,
@@ -78,7 +79,8 @@ impl Driver {
     ) -> Result<Driver, StartError> {
         let now = turns.clock().now();
         Ok(Driver {
-            _watchdog: Watchdog::watch(&shared).map_err(|source| StartError::io("start a thread", source))?,
+            _watchdog: Watchdog::watch(&shared)
+                .map_err(|source| StartError::io("start a thread", source))?,
             turns,
             connections,
             disk,
@@ -93,22 +95,26 @@ impl Driver {
         })
     }
 
-    /// Returns how long the adapter may wait. Call this before each wait: only afterwards does a request call
-    /// `wake`.
+    /// Returns how long the adapter may wait. Call this before each wait: only afterwards does a
+    /// request call `wake`.
     pub fn max_wait(&self) -> Duration {
         let deadline = self.connections.deadline();
         if self.end.is_some() {
             return deadline.map_or(Duration::ZERO, |deadline| self.turns.clock().until(deadline));
         }
-        if !(self.ending.shared.inbox.may_wait() && self.disk.as_ref().is_none_or(DiskThread::may_wait)) {
+        if !(self.ending.shared.inbox.may_wait()
+            && self.disk.as_ref().is_none_or(DiskThread::may_wait))
+        {
             return Duration::ZERO;
         }
-        self.turns
-            .max_wait(deadline.into_iter().chain(self.file_check.as_ref().map(|check| check.due_at)).min())
+        self.turns.max_wait(
+            deadline.into_iter().chain(self.file_check.as_ref().map(|check| check.due_at)).min(),
+        )
     }
 
-    /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and all its
-    /// connections are closed. A panic halts the node with [`Fault::Crashed`], and does not reach the caller.
+    /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and
+    /// all its connections are closed. A panic halts the node with [`Fault::Crashed`], and does not
+    /// reach the caller.
     pub fn turn(&mut self, io: &mut dyn Io) -> Option<StopReason> {
         note_driver_thread();
         match catch_unwind(AssertUnwindSafe(|| self.step(io))) {
@@ -119,7 +125,8 @@ impl Driver {
                 error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node \
                     stops");
                 let crash = StopReason::Halted(Fault::Crashed { why: format!("a panic: {what}") });
-                // Closing the connections may panic again and again. An earlier fault is the better reason.
+                // Closing the connections may panic again and again. An earlier fault is the better
+                // reason.
                 if self.end.is_some() {
                     self.end.take_if(|end| !matches!(end, StopReason::Halted(_)));
                     return Some(self.end.get_or_insert(crash).clone());
@@ -130,8 +137,8 @@ impl Driver {
         self.end.as_ref().filter(|_| self.connections.count() == 0).cloned()
     }
 
-    /// Waits for the last disk operations, releases the directory, and tells the handles that the node has
-    /// ended. If the disk does not answer, this blocks for 5 s.
+    /// Waits for the last disk operations, releases the directory, and tells the handles that the
+    /// node has ended. If the disk does not answer, this blocks for 5 s.
     pub fn finish(mut self) {
         let Some(end) = self.end.take() else { return };
         let recordings = self.turns.finish_recordings(&end);
@@ -178,7 +185,17 @@ impl Driver {
 
     fn split<'d>(&'d mut self, io: &'d mut dyn Io) -> (&'d mut Turns<Promise>, Effects<'d>) {
         let Driver { turns, connections, disk, deliver, file_check, ending, .. } = self;
-        (turns, Effects { io, connections, disk, deliver: &**deliver, file_check, shared: &ending.shared })
+        (
+            turns,
+            Effects {
+                io,
+                connections,
+                disk,
+                deliver: &**deliver,
+                file_check,
+                shared: &ending.shared,
+            },
+        )
     }
 }
 
@@ -248,7 +265,10 @@ impl Adapter for Effects<'_> {
     }
 
     fn disk(&mut self, op: OpId, what: DiskOp) {
-        self.disk.as_mut().expect("only a node with a directory has disk operations").order(op, what);
+        self.disk
+            .as_mut()
+            .expect("only a node with a directory has disk operations")
+            .order(op, what);
     }
 
     fn flush(&mut self) {

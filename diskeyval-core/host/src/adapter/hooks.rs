@@ -1,5 +1,6 @@
-//! The parts of [`start`](super::start), and what the adapters of this project change in them for speed and
-//! for tests. No duty of a node may depend on a hook: `diskeyval-core` exports none of them.
+//! The parts of [`start`](super::start), and what the adapters of this project change in them for
+//! speed and for tests. No duty of a node may depend on a hook: `diskeyval-core` exports none of
+//! them.
 
 use std::io;
 use std::net::TcpListener;
@@ -25,8 +26,8 @@ use crate::ports::control::Control;
 use crate::ports::monitor::Monitor;
 use crate::ports::redis::{PortWait, RedisPort};
 
-/// Creates a node with a chosen implementation of the disk, and returns it with its limits. Its ports are
-/// bound, but not served.
+/// Creates a node with a chosen implementation of the disk, and returns it with its limits. Its
+/// ports are bound, but not served.
 ///
 /// # Errors
 /// As [`start`](super::start).
@@ -37,7 +38,8 @@ pub fn assemble<B: DiskBackend>(
     wake: impl Fn() + Send + Sync + 'static,
     backend: impl FnOnce(Directory) -> B,
 ) -> Result<(Started, Limits), StartError> {
-    let PreparedNode { settings, policy, renewal, seed, local_addr, directory } = prepare(listener, config)?;
+    let PreparedNode { settings, policy, renewal, seed, local_addr, directory } =
+        prepare(listener, config)?;
     let ports = Ports {
         control: Control::bind(config)?,
         monitor: Monitor::bind(config)?,
@@ -47,8 +49,12 @@ pub fn assemble<B: DiskBackend>(
     let (node, limits, handshake_timeout) =
         (settings.node_id().clone(), settings.limits().clone(), settings.rpc_timeout());
     let recorders = Recorders::open(config, &settings, &seed, directory.as_ref())?;
-    let turns =
-        Turns::new(node.clone(), Engine::open(settings, seed), directory.is_some(), config.election_timeout);
+    let turns = Turns::new(
+        node.clone(),
+        Engine::open(settings, seed),
+        directory.is_some(),
+        config.election_timeout,
+    );
     let turns = turns.recorded_by(recorders);
     let mut shared = NodeShared::new(NodeInfo::node(config), &limits, Some(renewal), runtime, wake)
         .with_flight(turns.flight());
@@ -57,7 +63,8 @@ pub fn assemble<B: DiskBackend>(
     }
     let shared = Arc::new(shared);
     let (directory_free, opener) = Latch::new();
-    let backend = directory.map(|directory| Watched { backend: backend(directory), _opener: opener });
+    let backend =
+        directory.map(|directory| Watched { backend: backend(directory), _opener: opener });
     let disk = backend.map(|backend| DiskThread::start(&node, backend, shared.inbox.waker()));
     let disk = disk.transpose().map_err(|source| StartError::io("start a thread", source))?;
     let mut connections =
@@ -68,7 +75,8 @@ pub fn assemble<B: DiskBackend>(
     Ok((Started { handle, driver, ports, local_addr, directory_free }, limits))
 }
 
-/// A disk that opens a latch after it has released its directory: the fields are dropped in their order.
+/// A disk that opens a latch after it has released its directory: the fields are dropped in their
+/// order.
 struct Watched<B> {
     backend: B,
     _opener: Opener,
@@ -96,7 +104,8 @@ pub fn serve_ports(
     ports.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))
 }
 
-/// Passes the events of each turn to `deliver`, with a function that hands out the answers of that turn.
+/// Passes the events of each turn to `deliver`, with a function that hands out the answers of that
+/// turn.
 pub fn deliver_through(
     driver: &mut Driver,
     deliver: impl Fn(&[Event], &mut dyn FnMut()) + Send + Sync + 'static,

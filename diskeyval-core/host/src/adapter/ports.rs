@@ -8,8 +8,9 @@ use crate::ports::control::Control;
 use crate::ports::monitor::Monitor;
 use crate::ports::redis::RedisPort;
 
-/// The control socket, the monitor and the Redis port of a node, as far as they are configured. Each has threads of its own. Dropping
-/// this closes them, and waits only for the answers to commands in progress, for a second at most.
+/// The control socket, the monitor and the Redis port of a node, as far as they are configured.
+/// Each has threads of its own. Dropping this closes them, and waits only for the answers to
+/// commands in progress, for a second at most.
 #[derive(Debug, Default)]
 pub struct Ports {
     pub(super) control: Option<Control>,
@@ -28,7 +29,8 @@ impl Drop for Ports {
 }
 
 impl Ports {
-    /// Closes the ports, and blocks until their last answers are sent and their addresses are free. Call this after the node has ended.
+    /// Closes the ports, and blocks until their last answers are sent and their addresses are free.
+    /// Call this after the node has ended.
     pub fn close(&self) {
         if self.process.has_forked() {
             return;

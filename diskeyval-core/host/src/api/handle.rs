@@ -1,13 +1,13 @@
-//! The requests and procedures of a node or client. Programs, the commands of operators and the simulator
-//! share them.
+//! The requests and procedures of a node or client. Programs, the commands of operators and the
+//! simulator share them.
 //!
 //! ```text
 //! store/: the calls of programs ──▶ Handle: requests and procedures ──▶ Inbox ──▶ the engine's driver
 //! ```
 //!
-//! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an `async fn`:
-//! it takes the time from its [`NodeShared`], and pauses by the [`Runtime`] of the adapter. So a simulation
-//! can run it, too.
+//! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an
+//! `async fn`: it takes the time from its [`NodeShared`], and pauses by the [`Runtime`] of the
+//! adapter. So a simulation can run it, too.
 
 mod block_on;
 mod certificates;
@@ -85,16 +85,25 @@ use crate::fork::ForkGuard;
 use crate::net::renewal::Renewal;
 use crate::sync::lock;
 use diskeyval_proto::record::FlightRecording;
-use diskeyval_proto::{Answer, Config, Expiry, Instant, Limits, NodeId, Peer, Read, Request, explain};
+use diskeyval_proto::{
+    Answer, Config, Expiry, Instant, Limits, NodeId, Peer, Read, Request, explain,
+};
 
-/// Returns a function that extracts the result of a request from its answer, and may convert the result.
+/// Returns a function that extracts the result of a request from its answer, and may convert the
+/// result.
 macro_rules! answered {
     ($kind:ident) => {
-        |answer| if let diskeyval_proto::Answer::$kind(result) = answer { Some(result) } else { None }
+        |answer| {
+            if let diskeyval_proto::Answer::$kind(result) = answer { Some(result) } else { None }
+        }
     };
     ($kind:ident, $change:expr) => {
         |answer| {
-            if let diskeyval_proto::Answer::$kind(result) = answer { Some($change(result)) } else { None }
+            if let diskeyval_proto::Answer::$kind(result) = answer {
+                Some($change(result))
+            } else {
+                None
+            }
         }
     };
 }
@@ -111,14 +120,19 @@ pub trait Runtime: Send + Sync {
     }
 }
 
-/// Keeps a node or client running for as long as a lease, a watcher or the like exists. `None` keeps nothing.
+/// Keeps a node or client running for as long as a lease, a watcher or the like exists. `None`
+/// keeps nothing.
 pub(crate) type KeepAlive = Option<Arc<dyn fmt::Debug + Send + Sync>>;
 
 /// A timer: the future of [`Runtime::sleep`].
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 
 /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
-pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Future<Output = T>) -> Option<T> {
+pub async fn within<T>(
+    runtime: &dyn Runtime,
+    span: Duration,
+    future: impl Future<Output = T>,
+) -> Option<T> {
     let mut future = pin!(future);
     let mut late = None;
     let both = poll_fn(|context| {
@@ -178,7 +192,8 @@ pub struct NodeInfo {
     pub id: NodeId,
     /// Whether this is a client.
     pub is_client: bool,
-    /// Whether the node joins an existing cluster. Such a node knows no members until it is admitted.
+    /// Whether the node joins an existing cluster. Such a node knows no members until it is
+    /// admitted.
     pub joins: bool,
     /// The peers of the configuration.
     pub peers: Vec<Peer>,
@@ -191,7 +206,13 @@ impl NodeInfo {
     pub fn node(config: &Config) -> NodeInfo {
         let id = config.node_id.clone();
         let peers = config.peers.iter().filter(|peer| peer.node_id != id).cloned().collect();
-        NodeInfo { id, is_client: false, joins: config.join, peers, has_disk: config.persistence.is_some() }
+        NodeInfo {
+            id,
+            is_client: false,
+            joins: config.join,
+            peers,
+            has_disk: config.persistence.is_some(),
+        }
     }
 
     /// Describes a client.
@@ -241,8 +262,8 @@ impl NodeShared {
         }
     }
 
-    /// Lets handles read the flight recorder of a node. The recorder then also measures how long requests
-    /// wait for a turn.
+    /// Lets handles read the flight recorder of a node. The recorder then also measures how long
+    /// requests wait for a turn.
     #[must_use]
     pub fn with_flight(self, flight: Option<FlightHandle>) -> NodeShared {
         if let Some(flight) = &flight {
@@ -251,7 +272,8 @@ impl NodeShared {
         NodeShared { flight, ..self }
     }
 
-    /// Takes the requests that were sent since the last call. This is for tests that have no driver.
+    /// Takes the requests that were sent since the last call. This is for tests that have no
+    /// driver.
     pub fn take_requests(&self) -> Vec<(Request, Duration, Promise)> {
         let mut messages = Vec::new();
         self.inbox.take(&mut messages);
@@ -262,7 +284,8 @@ impl NodeShared {
         requests.collect()
     }
 
-    /// Notes until when a lease is valid; `None` if it has ended. This is for tests that have no driver.
+    /// Notes until when a lease is valid; `None` if it has ended. This is for tests that have no
+    /// driver.
     pub fn lease(&self, number: u64, valid_until: Option<Instant>) {
         self.published.change(|state| state.lease(number, valid_until, &self.clock));
         // No driver would end the pause.
@@ -284,7 +307,9 @@ impl NodeShared {
         NodeShared { simulated: Some(Mutex::default()), ..self }
     }
 
-    pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::api::system::System>> {
+    pub(crate) fn simulated(
+        &self,
+    ) -> Option<std::sync::MutexGuard<'_, crate::api::system::System>> {
         self.simulated.as_ref().map(lock)
     }
 }
@@ -297,14 +322,14 @@ impl fmt::Debug for NodeShared {
 
 /// Sends requests to a node or a client. A handle does not keep the node running.
 ///
-/// Programs use a [`Store`](crate::store::Store), which documents the calls. Here, a call that returns a
-/// [`Pending`] is sent at once.
+/// Programs use a [`Store`](crate::store::Store), which documents the calls. Here, a call that
+/// returns a [`Pending`] is sent at once.
 #[derive(Clone, Debug)]
 pub struct Handle {
     shared: Arc<NodeShared>,
     budget: Duration,
-    /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for
-    /// reads and writes.
+    /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the
+    /// default for reads and writes.
     is_explicit: bool,
     is_measured: bool,
     /// What writes do to the expiry of their keys, if the program has chosen that.
@@ -312,14 +337,14 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may
-    /// take longer.
+    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership
+    /// changes may take longer.
     pub fn new(shared: Arc<NodeShared>, budget: Duration) -> Handle {
         Handle { shared, budget, is_explicit: false, is_measured: true, expiry: None }
     }
 
-    /// Returns the flight recording, also after the node has ended; `None` if the node has no flight
-    /// recorder.
+    /// Returns the flight recording, also after the node has ended; `None` if the node has no
+    /// flight recorder.
     pub fn record(&self) -> Option<FlightRecording> {
         self.shared.flight.as_ref()?.recording("it was asked for")
     }
@@ -341,19 +366,20 @@ impl Handle {
         Handle { is_measured: false, ..self.clone() }
     }
 
-    /// Returns a handle with a time limit of at least `needed`, unless the program has chosen a time limit.
+    /// Returns a handle with a time limit of at least `needed`, unless the program has chosen a
+    /// time limit.
     fn with_default_timeout(&self, needed: Duration) -> Handle {
         self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
     }
 
-    /// Returns a handle whose next request ends at this time at the latest. The requests of one call share
-    /// its time limit this way.
+    /// Returns a handle whose next request ends at this time at the latest. The requests of one
+    /// call share its time limit this way.
     pub(crate) fn until(&self, end: Instant) -> Handle {
         self.with_timeout(end.since(self.now()))
     }
 
-    /// Shortens the time of a periodic task by less than a sixth, so that it ends together with others and
-    /// they share a turn.
+    /// Shortens the time of a periodic task by less than a sixth, so that it ends together with
+    /// others and they share a turn.
     fn coalesced(&self, span: Duration) -> Duration {
         let now = self.now();
         (now + span).coalesced(span / 6).since(now)
@@ -376,8 +402,10 @@ impl Handle {
 
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
-        if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease | Read::AtLeast(_)) } =
-            &request
+        if let Request::Get {
+            key,
+            read: freshness @ (Read::Local | Read::Lease | Read::AtLeast(_)),
+        } = &request
             && !self.is_forked()
             && let Some(found) = self.shared.inbox.local_reads.get(key, *freshness, || self.now())
         {
@@ -407,8 +435,8 @@ impl Handle {
         pending
     }
 
-    /// Sends any request, and waits for its whole answer. An error of the adapter is returned as an answer,
-    /// too.
+    /// Sends any request, and waits for its whole answer. An error of the adapter is returned as an
+    /// answer, too.
     pub async fn answer(&self, request: Request) -> Answer {
         let asked = request.clone();
         self.ask(request, |answer| Some(Ok(answer))).await.unwrap_or_else(|why| asked.refused(why))
@@ -437,8 +465,8 @@ impl Handle {
         }
     }
 
-    /// Returns `true` in a forked child of the process that runs the node. There, the node counts as halted
-    /// with [`Fault::Forked`](diskeyval_proto::Fault::Forked).
+    /// Returns `true` in a forked child of the process that runs the node. There, the node counts
+    /// as halted with [`Fault::Forked`](diskeyval_proto::Fault::Forked).
     #[inline]
     pub fn is_forked(&self) -> bool {
         self.shared.process.has_forked()

@@ -1,14 +1,18 @@
 //! The queue of a lock, as keys in the store.
 //!
-//! 1. Each process that holds a lock, or waits for it, has a key in the queue of the lock. The key lives as long as its lease.
-//! 2. The key with the lowest revision holds the lock. New keys get higher ones, so a process waits until no key is before its
-//!    own, and then holds the lock until its key is gone.
+//! 1. Each process that holds a lock, or waits for it, has a key in the queue of the lock. The key
+//!    lives as long as its lease.
+//! 2. The key with the lowest revision holds the lock. New keys get higher ones, so a process waits
+//!    until no key is before its own, and then holds the lock until its key is gone.
 //! 3. The revision is the fencing token: each later holder has a higher one.
-//! 4. Any change of a key gives it another revision, and so takes the place in the queue from its process.
+//! 4. Any change of a key gives it another revision, and so takes the place in the queue from its
+//!    process.
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{ViewExt, key_in_queue};
-use diskeyval_proto::{Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Read, Refusal, Request, View};
+use diskeyval_proto::{
+    Batch, Error, KeyRange, LeaseId, NodeId, Op, OpResult, Read, Refusal, Request, View,
+};
 
 /// The prefix of the queues of all locks.
 pub(crate) const QUEUES: &str = "lock/";
@@ -54,7 +58,8 @@ impl LockPlace {
         key_in_queue(self.queue.start(), LeaseId(lease))
     }
 
-    /// Returns the write that enters the queue. With `only_if_free`, the write fails unless the queue is empty.
+    /// Returns the write that enters the queue. With `only_if_free`, the write fails unless the
+    /// queue is empty.
     pub fn enter(&self, node: &NodeId, only_if_free: bool) -> Batch {
         let enter = Op::set(self.key.clone(), node.as_str()).expires(self.lease);
         match only_if_free {
@@ -79,7 +84,8 @@ impl LockPlace {
         Request::ViewOf { range: self.queue.clone(), read: Read::Local }
     }
 
-    /// Returns the position of the process. The view must be newer than the write that entered the queue.
+    /// Returns the position of the process. The view must be newer than the write that entered the
+    /// queue.
     ///
     /// # Errors
     /// [`Refusal::LeaseEnded`]: the key is gone.
@@ -87,7 +93,8 @@ impl LockPlace {
         let own = view.find(&self.key).ok_or(Refusal::LeaseEnded)?.revision;
         let before = view.pairs(&self.queue).filter(|(_, found)| found.revision < own);
         let next = before.max_by_key(|(_, found)| found.revision);
-        Ok(next.map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.to_bytes())))
+        Ok(next
+            .map_or(QueuePosition::Holds(own), |(key, _)| QueuePosition::WaitsFor(key.to_bytes())))
     }
 }
 
@@ -118,7 +125,8 @@ mod tests {
             let place = LockPlace::new(name, LeaseId(0xbeef));
             assert_eq!(parse_queue_key(&place.key), Some((name, LeaseId(0xbeef))));
         }
-        for key in ["lock/", "lock/mine", "lock/2/a/000000000000000c", "lock/1/a/+00000000000000c"] {
+        for key in ["lock/", "lock/mine", "lock/2/a/000000000000000c", "lock/1/a/+00000000000000c"]
+        {
             assert_eq!(parse_queue_key(key.as_bytes()), None, "{key}");
         }
     }

@@ -11,28 +11,29 @@ const MAX_WAITING: usize = 16_384;
 /// The largest size of the keys and values in that queue, in bytes.
 const MAX_WAITING_BYTES: usize = 64 << 20;
 
-/// What a subscriber of a node receives: an event, or the information that single events were left out.
+/// What a subscriber of a node receives: an event, or the information that single events were left
+/// out.
 #[doc(alias = "notification")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Notice {
     /// An event, such as a committed change or a new leader.
     Event(Event),
-    /// The subscriber was too slow, and events were dropped at this place. If you keep a copy of the store, read it
-    /// again with `Node::view`.
+    /// The subscriber was too slow, and events were dropped at this place. If you keep a copy of
+    /// the store, read it again with `Node::view`.
     Lagged {
         /// How many events were dropped.
         missed: u64,
     },
-    /// The state of this node has jumped to a revision, without an event for each change: the node started or was
-    /// recovered, or it received a snapshot because it lagged too far. If you keep a copy of the store, read it again
-    /// with `Node::view`.
+    /// The state of this node has jumped to a revision, without an event for each change: the node
+    /// started or was recovered, or it received a snapshot because it lagged too far. If you keep a
+    /// copy of the store, read it again with `Node::view`.
     Resync {
         /// The revision of the present state.
         revision: u64,
     },
-    /// A file of this node is corrupted. The node keeps its files and does not vote, replicate or serve, until the
-    /// cluster readmits it ([`Event::BegunAnew`] and then [`Event::Admitted`]).
+    /// A file of this node is corrupted. The node keeps its files and does not vote, replicate or
+    /// serve, until the cluster readmits it ([`Event::BegunAnew`] and then [`Event::Admitted`]).
     #[doc(alias = "corrupted")]
     Damaged(Damage),
 }
@@ -75,14 +76,17 @@ pub struct TooManyWatchers {
 impl fmt::Display for TooManyWatchers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let limit = self.limit;
-        write!(f, "{limit} readers of events are there already: end some, or raise the limit maxWatchers")
+        write!(
+            f,
+            "{limit} readers of events are there already: end some, or raise the limit maxWatchers"
+        )
     }
 }
 
 impl std::error::Error for TooManyWatchers {}
 
-/// The events that wait for one subscriber: 16,384 or 64 MiB of keys and values at most. Further ones are dropped, and
-/// one [`Notice::Lagged`] with their number takes their place.
+/// The events that wait for one subscriber: 16,384 or 64 MiB of keys and values at most. Further
+/// ones are dropped, and one [`Notice::Lagged`] with their number takes their place.
 #[derive(Debug, Default)]
 pub struct Backlog {
     waiting: VecDeque<Notice>,
@@ -92,7 +96,8 @@ pub struct Backlog {
     most_bytes: Option<usize>,
 }
 
-/// Lowers the bytes that a backlog holds to the `bufferBytes` of a node. The events of two turns always fit.
+/// Lowers the bytes that a backlog holds to the `bufferBytes` of a node. The events of two turns
+/// always fit.
 pub fn fit_backlog(backlog: Backlog, limits: &Limits) -> Backlog {
     let most = limits.buffer_bytes.max(limits.append_window.saturating_mul(4));
     Backlog { most_bytes: Some(most.min(MAX_WAITING_BYTES)), ..backlog }
@@ -111,7 +116,8 @@ impl Backlog {
     /// Appends the events that the subscriber wants. Returns whether there are any.
     pub fn extend(&mut self, events: &[Event]) -> bool {
         let all = !self.leaves_out_changes;
-        let is_wanted = |event: &&Event| all || !matches!(event, Event::Change(_) | Event::Resync { .. });
+        let is_wanted =
+            |event: &&Event| all || !matches!(event, Event::Change(_) | Event::Resync { .. });
         events.iter().filter(is_wanted).map(|event| self.push(event)).count() > 0
     }
 
@@ -145,7 +151,9 @@ impl Backlog {
 
 fn size_of_event(event: &Event) -> usize {
     match event {
-        Event::Change(change) => change.key.len() + change.value.as_ref().map_or(0, |value| value.len()),
+        Event::Change(change) => {
+            change.key.len() + change.value.as_ref().map_or(0, |value| value.len())
+        }
         _ => 0,
     }
 }

@@ -15,7 +15,8 @@ pub struct Commit {
 }
 
 impl Commit {
-    /// Returns the key of an append with this prefix. `nth` counts all appends of the write, from 0.
+    /// Returns the key of an append with this prefix. `nth` counts all appends of the write,
+    /// from 0.
     pub fn appended(&self, prefix: impl IntoBytes, nth: u16) -> Bytes {
         appended_key(&prefix.into_bytes(), self.revision, nth)
     }
@@ -175,8 +176,8 @@ fn codec(why: &str) -> Error {
     Refusal::Codec { why: why.into() }.into()
 }
 
-/// Describes why bytes are not a value. The messages of postcard are only the names of its variants, and
-/// quote the value if any crate of the program turns on its feature `custom-errors`.
+/// Describes why bytes are not a value. The messages of postcard are only the names of its
+/// variants, and quote the value if any crate of the program turns on its feature `custom-errors`.
 fn in_words<P, F>(error: &DeserializerError<P, F>) -> &'static str {
     match error {
         DeserializerError::Decode(DecodeError::Pop(_)) => "the bytes end too early",
@@ -224,7 +225,8 @@ mod tests {
             assert!(text.contains(r#"the key "users/\xff" holds no "#), "{text}");
             assert!(!text.contains("secret"), "{text}");
         }
-        let text = Encoding::Postcard.decode::<u8>(b"k", &found).expect_err("another type").to_string();
+        let text =
+            Encoding::Postcard.decode::<u8>(b"k", &found).expect_err("another type").to_string();
         assert!(text.contains("holds no u8 ("), "{text}");
     }
 }

@@ -1,7 +1,7 @@
 //! Ends the nodes of a process in order when it gets SIGTERM or SIGINT.
 //!
-//! Signals belong to the process, so there is one thread for all nodes. Nothing is installed before the first
-//! [`SignalGuard`].
+//! Signals belong to the process, so there is one thread for all nodes. Nothing is installed before
+//! the first [`SignalGuard`].
 
 mod receiver;
 
@@ -26,8 +26,8 @@ pub(crate) use receiver::{EndedBy, Receiver};
 
 const SIGNALS: [c_int; 2] = [SIGINT, SIGTERM];
 
-/// A node that ends may hand over for any time, but it answers within this one, unless its driver does not
-/// run.
+/// A node that ends may hand over for any time, but it answers within this one, unless its driver
+/// does not run.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
 static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, nodes: Vec::new() });
@@ -38,12 +38,13 @@ struct Process {
     nodes: Vec<Weak<NodeShared>>,
 }
 
-/// The result of [`end_on_signals`](crate::store::Store::end_on_signals). Keep it in a variable of `main`.
+/// The result of [`end_on_signals`](crate::store::Store::end_on_signals). Keep it in a variable of
+/// `main`.
 ///
-/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it ends the
-/// node as `end_on_signals` describes, and blocks until then. So a `main` that returns because a call was
-/// refused does not cut the handover short. If the same thread polls the `Driver`, await
-/// [`end`](crate::store::Store::end) before.
+/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it
+/// ends the node as `end_on_signals` describes, and blocks until then. So a `main` that returns
+/// because a call was refused does not cut the handover short. If the same thread polls the
+/// `Driver`, await [`end`](crate::store::Store::end) before.
 #[must_use = "keep it until `main` returns, as in `let _signals = node.end_on_signals()?;`"]
 #[derive(Debug)]
 pub struct SignalGuard {
@@ -83,11 +84,12 @@ impl Handle {
 }
 
 impl SignalGuard {
-    /// Completes when the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
+    /// Completes when the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of
+    /// its own.
     ///
-    /// A signal that arrives while the future exists ends neither the node nor the process. The program
-    /// finishes its work, and awaits [`end`](crate::store::Store::end). It keeps its locks meanwhile. A
-    /// second Ctrl-C still ends the process at once.
+    /// A signal that arrives while the future exists ends neither the node nor the process. The
+    /// program finishes its work, and awaits [`end`](crate::store::Store::end). It keeps its locks
+    /// meanwhile. A second Ctrl-C still ends the process at once.
     ///
     /// ```no_run
     /// # async fn example(node: diskeyval_smol::Node, listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
@@ -99,9 +101,9 @@ impl SignalGuard {
     /// ```
     ///
     /// # Cancellation
-    /// While no future exists, a signal is kept for the next one for 5 s, so a loop with `select!` can finish
-    /// its job. After that, the signal ends the node and the process. For longer jobs, pin one future outside
-    /// the loop.
+    /// While no future exists, a signal is kept for the next one for 5 s, so a loop with `select!`
+    /// can finish its job. After that, the signal ends the node and the process. For longer jobs,
+    /// pin one future outside the loop.
     pub fn wait(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.receiver.clone().wait()
     }
@@ -136,8 +138,8 @@ fn install() -> io::Result<Arc<Receiver>> {
     Ok(receiver)
 }
 
-/// Lets a second Ctrl-C end the process at once. SIGTERM never does: a start script and its platform may each
-/// send one.
+/// Lets a second Ctrl-C end the process at once. SIGTERM never does: a start script and its
+/// platform may each send one.
 ///
 /// # Errors
 /// The handler cannot be installed.
@@ -155,7 +157,8 @@ fn first_signal() -> io::Result<impl FnOnce() -> c_int + Send> {
     Ok(move || signals.forever().next().unwrap_or(SIGTERM))
 }
 
-/// Returns a function that blocks until there was a signal. On this system, a handler can only set a flag.
+/// Returns a function that blocks until there was a signal. On this system, a handler can only set
+/// a flag.
 #[cfg(not(unix))]
 fn first_signal() -> io::Result<impl FnOnce() -> c_int + Send> {
     let flags = SIGNALS.map(|signal| (signal, Arc::new(AtomicBool::new(false))));
@@ -164,7 +167,8 @@ fn first_signal() -> io::Result<impl FnOnce() -> c_int + Send> {
     }
     Ok(move || {
         loop {
-            match flags.iter().find(|(_, is_set)| is_set.load(std::sync::atomic::Ordering::Relaxed)) {
+            match flags.iter().find(|(_, is_set)| is_set.load(std::sync::atomic::Ordering::Relaxed))
+            {
                 Some((signal, _)) => return *signal,
                 None => thread::sleep(Duration::from_millis(100)),
             }
@@ -189,7 +193,8 @@ fn handle(signal: c_int, receiver: &Receiver) {
 }
 
 fn end_all(nodes: &[Arc<NodeShared>]) {
-    let mut shutdowns: Vec<_> = nodes.iter().map(|shared| Box::pin(shut_down(shared.clone()))).collect();
+    let mut shutdowns: Vec<_> =
+        nodes.iter().map(|shared| Box::pin(shut_down(shared.clone()))).collect();
     wait(poll_fn(|context| {
         shutdowns.retain_mut(|shutdown| shutdown.as_mut().poll(context).is_pending());
         if shutdowns.is_empty() { Poll::Ready(()) } else { Poll::Pending }

@@ -3,7 +3,8 @@
 use diskeyval_proto::{ClientConfig, Config};
 use serde::{Deserialize, Serialize};
 
-/// Says whether a program is a member of its cluster, or a remote client. As JSON, it is `{"node": …}` or `{"client": …}`.
+/// Says whether a program is a member of its cluster, or a remote client. As JSON, it is
+/// `{"node": …}` or `{"client": …}`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]

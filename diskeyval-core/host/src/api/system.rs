@@ -1,4 +1,5 @@
-//! What a simulated process gets from its operating system: the time of day, random numbers, signals, and a scheduler that may be slow.
+//! What a simulated process gets from its operating system: the time of day, random numbers,
+//! signals, and a scheduler that may be slow.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use crate::api::handle::Promise;
 use crate::api::signals::Receiver;
 use crate::driver::turns::Answered;
 
-/// A read that a handle has answered without the driver: the key, the freshness that was asked for, and the result.
+/// A read that a handle has answered without the driver: the key, the freshness that was asked for,
+/// and the result.
 pub type LocalRead = (Bytes, Read, Option<Versioned>);
 
 /// The operating system of one process. The simulator sets the public fields.
@@ -34,7 +36,8 @@ pub struct System {
     pub doubts: BTreeMap<Ticket, Doubt>,
     /// The reads that needed no message.
     pub(crate) local_reads: Vec<LocalRead>,
-    /// Whether the simulator runs tasks in this process, and so also those of [`Context::take_ending`](crate::simulation::Context::take_ending).
+    /// Whether the simulator runs tasks in this process, and so also those of
+    /// [`Context::take_ending`](crate::simulation::Context::take_ending).
     pub runs_tasks: bool,
     /// `None`: the process has no handler.
     pub(crate) signals: Option<Arc<Receiver>>,
@@ -85,15 +88,19 @@ impl System {
         self.random
     }
 
-    /// Returns how long the next answer takes to its task. Most answers are not delayed, and overtake the others.
+    /// Returns how long the next answer takes to its task. Most answers are not delayed, and
+    /// overtake the others.
     pub(crate) fn draw_delay(&mut self) -> Option<Duration> {
-        let [chance, share, ..] = (!self.longest_delay.is_zero()).then(|| self.random().to_le_bytes())?;
+        let [chance, share, ..] =
+            (!self.longest_delay.is_zero()).then(|| self.random().to_le_bytes())?;
         (chance % 3 == 0).then(|| self.longest_delay * u32::from(share) / 255)
     }
 
-    /// Returns a random number if a call has this outcome. Some calls always succeed, so that a loop without a pause ends.
+    /// Returns a random number if a call has this outcome. Some calls always succeed, so that a
+    /// loop without a pause ends.
     pub fn draw(&mut self, rare: Rare) -> Option<usize> {
-        let [chance, number, ..] = self.rare.contains(&rare).then(|| self.random().to_le_bytes())?;
+        let [chance, number, ..] =
+            self.rare.contains(&rare).then(|| self.random().to_le_bytes())?;
         let quarters = if matches!(rare, Rare::ShortPage | Rare::FullQuota) { 3 } else { 1 };
         (chance % 4 < quarters).then_some(number.into())
     }

@@ -33,38 +33,54 @@ impl Encoding {
         let refuse = |why: String| Error::from(Refusal::Codec { why });
         let bytes = match self {
             Encoding::Postcard => encode(value)?,
-            Encoding::Json => serde_json::to_vec(value).map_err(|error| refuse(error.to_string()))?.into(),
+            Encoding::Json => {
+                serde_json::to_vec(value).map_err(|error| refuse(error.to_string()))?.into()
+            }
         };
         readable::check(self, value).map_err(|why| refuse(why.into()))?;
         Ok(bytes)
     }
 
     /// Serializes a value, and makes sure that a decoder takes it.
-    pub(crate) fn encode_for<T: Serialize>(self, decode: Decoder<T>, value: &T) -> Result<Bytes, Error> {
+    pub(crate) fn encode_for<T: Serialize>(
+        self,
+        decode: Decoder<T>,
+        value: &T,
+    ) -> Result<Bytes, Error> {
         let stored = Versioned { value: self.encode(value)?, revision: 0 };
         if decode(b"", &stored).is_ok() {
             return Ok(stored.value);
         }
         let remedy = match self {
-            Encoding::Postcard => "use `typed_json` for types with `untagged`, `tag` or `serde_json::Value`",
+            Encoding::Postcard => {
+                "use `typed_json` for types with `untagged`, `tag` or `serde_json::Value`"
+            }
             Encoding::Json => "give each field that is skipped `#[serde(default)]`",
         };
-        Err(Refusal::Codec { why: format!("this {} could not be read again: {remedy}", type_name::<T>()) }
-            .into())
+        Err(Refusal::Codec {
+            why: format!("this {} could not be read again: {remedy}", type_name::<T>()),
+        }
+        .into())
     }
 
     /// Deserializes the value of a key, and keeps its revision.
     ///
     /// # Errors
-    /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains
-    /// the value.
-    pub fn decode<T: DeserializeOwned>(self, key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
+    /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and
+    /// never contains the value.
+    pub fn decode<T: DeserializeOwned>(
+        self,
+        key: &[u8],
+        found: &Versioned,
+    ) -> Result<Versioned<T>, Error> {
         let value = match self {
             Encoding::Postcard => decode(&found.value).map_err(|error| match error {
                 Error::Refused(Refusal::Codec { why }) => why,
                 other => other.to_string(),
             }),
-            Encoding::Json => serde_json::from_slice(&found.value).map_err(|error| without_value(&error)),
+            Encoding::Json => {
+                serde_json::from_slice(&found.value).map_err(|error| without_value(&error))
+            }
         };
         let value = value.map_err(|why| wrong_type(key, type_name::<T>(), &why))?;
         Ok(Versioned { value, revision: found.revision })
@@ -76,7 +92,12 @@ impl Encoding {
             let value = self.decode(&key, &found);
             (key, value)
         });
-        TypedPage { revision: page.revision, pairs: decoded.collect(), count: page.count, next: page.next }
+        TypedPage {
+            revision: page.revision,
+            pairs: decoded.collect(),
+            count: page.count,
+            next: page.next,
+        }
     }
 
     /// Returns the function that deserializes the values of an update.
@@ -119,16 +140,20 @@ pub(crate) fn wrong_type(key: &[u8], wanted: &str, why: &str) -> Error {
 /// Describes an error in JSON. The message of serde_json may quote the value.
 fn without_value(error: &serde_json::Error) -> String {
     match error.to_string() {
-        why if why.starts_with("missing field") => format!("{why}; give a new field `#[serde(default)]`"),
-        _ if error.is_data() => format!("another type at line {} column {}", error.line(), error.column()),
+        why if why.starts_with("missing field") => {
+            format!("{why}; give a new field `#[serde(default)]`")
+        }
+        _ if error.is_data() => {
+            format!("another type at line {} column {}", error.line(), error.column())
+        }
         _ => "it is no JSON".into(),
     }
 }
 
 /// One page of a typed scan. It has the same keys, revision and size as a [`Page`].
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names
-/// the key. The other pairs are not affected.
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec)
+/// that names the key. The other pairs are not affected.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct TypedPage<T> {
@@ -150,8 +175,8 @@ impl<T: DeserializeOwned> From<Page> for TypedPage<T> {
 
 /// An [`Update`] with values of a Rust type.
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names
-/// the key. The watch continues.
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec)
+/// that names the key. The watch continues.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TypedUpdate<T> {
@@ -213,13 +238,19 @@ mod tests {
         }
 
         let json = Encoding::Json;
-        let stored = |value: Result<Bytes, Error>| Versioned { value: value.expect("JSON"), revision: 1 };
-        let (old, new) =
-            (stored(json.encode(&Old { user: 7 })), stored(json.encode(&New { visits: 1, user: 8 })));
+        let stored =
+            |value: Result<Bytes, Error>| Versioned { value: value.expect("JSON"), revision: 1 };
+        let (old, new) = (
+            stored(json.encode(&Old { user: 7 })),
+            stored(json.encode(&New { visits: 1, user: 8 })),
+        );
         assert_eq!(json.decode::<New>(b"k", &old).map(|found| found.value.user), Ok(7));
         assert_eq!(json.decode::<Old>(b"k", &new).map(|found| found.value.user), Ok(8));
-        for (value, why) in [(r#"{"user":"secret"}"#, "column 16"), ("{}", "`user`"), ("secret", "no JSON")] {
-            let error = json.decode::<Old>(b"k", &stored(Ok(value.into()))).expect_err(value).to_string();
+        for (value, why) in
+            [(r#"{"user":"secret"}"#, "column 16"), ("{}", "`user`"), ("secret", "no JSON")]
+        {
+            let error =
+                json.decode::<Old>(b"k", &stored(Ok(value.into()))).expect_err(value).to_string();
             assert!(error.contains(why) && !error.contains("secret"), "{error}");
         }
     }

@@ -30,14 +30,16 @@ impl From<KeyRange> for Watch {
 }
 
 impl Watch {
-    /// Begins after a position, instead of now: with the [`position`](diskeyval_proto::View::position) of a view, or with one that an earlier
-    /// watch has reached, on any node.
+    /// Begins after a position, instead of now: with the
+    /// [`position`](diskeyval_proto::View::position) of a view, or with one that an earlier watch
+    /// has reached, on any node.
     #[must_use]
     pub fn after(self, position: impl Into<Position>) -> Watch {
         Watch { after: Some(position.into()), ..self }
     }
 
-    /// Reports the present keys first, each as an [`Update`], and again after each gap. A key that is not among them was deleted.
+    /// Reports the present keys first, each as an [`Update`], and again after each gap. A key that
+    /// is not among them was deleted.
     #[must_use]
     pub fn with_present(self) -> Watch {
         Watch { with_present: true, ..self }
@@ -59,9 +61,10 @@ impl Watch {
         match self.begins_with_present() {
             true => Request::ViewOf { range: self.range.clone(), read: Read::Linearizable },
             // Only the position is needed.
-            false => {
-                Request::ViewOf { range: KeyRange::between(start.clone(), start.clone()), read: Read::Local }
-            }
+            false => Request::ViewOf {
+                range: KeyRange::between(start.clone(), start.clone()),
+                read: Read::Local,
+            },
         }
     }
 }
@@ -72,8 +75,9 @@ impl Watch {
 pub enum WatchEvent<U = Update> {
     /// A key was changed.
     Update(U),
-    /// Updates are missing: too many happened since the position at which the watch began, the node has received a snapshot, or
-    /// this is another cluster, or it was rolled back. Read the keys again. Everything after `to` will be reported.
+    /// Updates are missing: too many happened since the position at which the watch began, the node
+    /// has received a snapshot, or this is another cluster, or it was rolled back. Read the keys
+    /// again. Everything after `to` will be reported.
     Gap {
         /// The position at which the watch continues. Views of the same node are not older.
         to: Position,
@@ -142,31 +146,38 @@ impl WatchState {
         self.read_present(&view, &Scan::from(self.range.clone()));
         self.is_present = !self.updates.is_empty();
         if self.is_present {
-            // Until all of them are reported, a watch that continues from here needs all of them again.
+            // Until all of them are reported, a watch that continues from here needs all of them
+            // again.
             self.position = Position::new(view.position().cluster(), 0);
         }
     }
 
-    /// Returns `false` while there are present keys that were not returned yet, or further updates of the same batch.
+    /// Returns `false` while there are present keys that were not returned yet, or further updates
+    /// of the same batch.
     pub fn is_complete(&self) -> bool {
         let is_complete = !self.is_present && !self.is_within_batch;
         mutate!(is_complete, CompleteWithinBatch => !self.is_present);
         is_complete
     }
 
-    /// Returns the position after the last event that was returned. While only some updates of a batch were returned, that is
-    /// the position before the batch.
+    /// Returns the position after the last event that was returned. While only some updates of a
+    /// batch were returned, that is the position before the batch.
     pub fn position(&self) -> Position {
         self.position
     }
 
     /// Returns the request to send when there is no event.
     pub fn request(&self) -> Request {
-        Request::Watch { range: self.range.clone(), after: self.received, with_keys: self.with_present }
+        Request::Watch {
+            range: self.range.clone(),
+            after: self.received,
+            with_keys: self.with_present,
+        }
     }
 
-    /// Takes the answer to [`request`](WatchState::request), or its error. Returns `false` if the node cannot answer now: ask again after a pause. Any
-    /// other error [ends](WatchState::end) the watch.
+    /// Takes the answer to [`request`](WatchState::request), or its error. Returns `false` if the
+    /// node cannot answer now: ask again after a pause. Any other error [ends](WatchState::end) the
+    /// watch.
     pub fn answered(&mut self, answer: Result<Watched, Error>) -> bool {
         match answer {
             Ok(watched) => self.receive(watched),
@@ -237,7 +248,8 @@ impl WatchState {
     fn read_present(&mut self, view: &View, scan: &Scan) {
         let page = view.scan(scan);
         self.present = page.next.map(|next| (view.clone(), next));
-        self.updates.extend(page.pairs.into_iter().map(|(key, found)| Update::of_present(key, found)));
+        self.updates
+            .extend(page.pairs.into_iter().map(|(key, found)| Update::of_present(key, found)));
     }
 }
 
@@ -283,7 +295,10 @@ mod tests {
         let mut feed = WatchState::new(KeyRange::all().into(), view(&["a"], 5));
         assert_eq!(feed.position(), at(5));
         assert!(feed.next_event().is_none());
-        feed.receive(Watched::Updates { updates: [update("a", 6), update("b", 8)].into(), position: at(9) });
+        feed.receive(Watched::Updates {
+            updates: [update("a", 6), update("b", 8)].into(),
+            position: at(9),
+        });
         assert_eq!(events(&mut feed), [(Ok(("a".into(), 6)), 6), (Ok(("b".into(), 8)), 9)]);
         feed.receive(Watched::Updates { updates: Vec::new(), position: at(20) });
         assert_eq!(feed.position(), at(20), "it looked so far, and found nothing");
@@ -294,7 +309,8 @@ mod tests {
     #[test]
     fn a_watch_is_complete_between_batches_only() {
         let mut feed = WatchState::new(KeyRange::all().into(), view(&[], 5));
-        let updates = [update("a", 6), update("b", 6), update("a", 7), update("a", 8), update("b", 8)].into();
+        let updates =
+            [update("a", 6), update("b", 6), update("a", 7), update("a", 8), update("b", 8)].into();
         feed.receive(Watched::Updates { updates, position: at(8) });
         let complete = std::iter::from_fn(|| feed.next_event().map(|_| feed.is_complete()));
         assert!(complete.eq([false, true, true, false, true]));
@@ -311,10 +327,19 @@ mod tests {
             assert!(!feed.answered(Err(refusal.into())));
             assert_eq!(feed.end(), None);
         }
-        assert!(feed.answered(Ok(Watched::Updates { updates: [update("a", 6)].into(), position: at(6) })));
+        assert!(
+            feed.answered(Ok(Watched::Updates {
+                updates: [update("a", 6)].into(),
+                position: at(6)
+            }))
+        );
         assert!(feed.answered(Err(Refusal::Stopped.into())));
         assert_eq!(feed.end(), Some(&Refusal::Stopped.into()));
-        assert_eq!(events(&mut feed), [(Ok(("a".into(), 6)), 6)], "what was received is still reported");
+        assert_eq!(
+            events(&mut feed),
+            [(Ok(("a".into(), 6)), 6)],
+            "what was received is still reported"
+        );
     }
 
     #[test]

@@ -9,11 +9,14 @@ use serde::Serialize;
 use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
 use super::response::{BYE, Response};
 use super::row::{Action, Group};
-use super::{Command, Stream, batch, deletion, expiry, health, locks, members, ranges, reports, text};
+use super::{
+    Command, Stream, batch, deletion, expiry, health, locks, members, ranges, reports, text,
+};
 use crate::api::handle::wait;
 use crate::api::results::{Deleted, Swap};
 
-/// Carries out a command, and returns the answer. If the caller leaves, a command that has to wait is abandoned.
+/// Carries out a command, and returns the answer. If the caller leaves, a command that has to wait
+/// is abandoned.
 pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'_>) -> Response {
     if !wait_while_opening(node, start_polls(&command), is_caller_waiting) {
         return error_reply("the caller has left").into();
@@ -24,15 +27,23 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         }
         Command::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
         Command::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
-        Command::Delete { key } => node.submit(Write::delete(key)).map(Deleted::from).map(|deleted| {
-            format!("ok {} {}", deleted.revision, if deleted.found { "found" } else { "absent" })
-        }),
+        Command::Delete { key } => {
+            node.submit(Write::delete(key)).map(Deleted::from).map(|deleted| {
+                format!(
+                    "ok {} {}",
+                    deleted.revision,
+                    if deleted.found { "found" } else { "absent" }
+                )
+            })
+        }
         Command::Cas { key, old, new } => {
             let expect = old.map_or(Expect::Absent, Expect::value);
-            node.submit(Write::compare_and_set(key, expect, new)).map(Swap::from).map(|swap| match swap {
-                Swap::Swapped { revision } => format!("ok {revision}"),
-                Swap::Mismatch { actual: Some(actual), .. } => format!("mismatch {actual}"),
-                Swap::Mismatch { actual: None, .. } => "mismatch absent".into(),
+            node.submit(Write::compare_and_set(key, expect, new)).map(Swap::from).map(|swap| {
+                match swap {
+                    Swap::Swapped { revision } => format!("ok {revision}"),
+                    Swap::Mismatch { actual: Some(actual), .. } => format!("mismatch {actual}"),
+                    Swap::Mismatch { actual: None, .. } => "mismatch absent".into(),
+                }
             })
         }
         Command::Add { key, by } => batch::add(node, key, by),
@@ -44,7 +55,8 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         Command::Scan { range, limit, is_hex } => ranges::scan(node, range, limit, is_hex),
         Command::Count { range } => ranges::count(node, &range),
         Command::Changes { range, after, within } => {
-            return ranges::changes(node, range, after, within, is_caller_waiting).unwrap_or_else(failed);
+            return ranges::changes(node, range, after, within, is_caller_waiting)
+                .unwrap_or_else(failed);
         }
         Command::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
         Command::Backup { file } => Ok(ranges::backup(node, &file)),
@@ -52,23 +64,27 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
             Err(not_for_clients())
         }
         Command::State => {
-            return node.view().map_or_else(failed, |view| Response::object(Stream::state(node, view)));
+            return node
+                .view()
+                .map_or_else(failed, |view| Response::object(Stream::state(node, view)));
         }
         Command::Peers => Ok(json(&node.peers())),
         Command::Members => node.members().map(|members| json(&members)),
         Command::Leader => Ok(leader(node)),
         Command::Status => node.status().map(|status| json(&Explained::from(status))),
         Command::Metrics => Ok(json(&node.metrics())),
-        Command::Snapshot => node.snapshot(is_caller_waiting).map(|revision| format!("ok {revision}")),
+        Command::Snapshot => {
+            node.snapshot(is_caller_waiting).map(|revision| format!("ok {revision}"))
+        }
         Command::Transfer { mut to } => to
             .iter_mut()
             .try_for_each(|name| members::resolve(node, name))
             .and_then(|()| node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT))
             .map(|()| "ok".to_owned()),
         Command::Change(change) => members::change(node, change, is_caller_waiting),
-        Command::Recover => {
-            node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))
-        }
+        Command::Recover => node
+            .recover_accepting_data_loss(RECOVER_TIMEOUT)
+            .map(|revision| format!("ok {revision}")),
         Command::Reload => match node.reload() {
             Ok(()) => Ok("ok".to_owned()),
             Err(error) => Ok(text::one_line(&format!("refused: {error}"))),
@@ -97,13 +113,14 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
     answer.map_or_else(failed, Response::from)
 }
 
-/// Waits while the node recovers its data, since commands should see all of it. That may take forever, for example if the disk is
-/// full. Returns `false` if the caller has left meanwhile.
+/// Waits while the node recovers its data, since commands should see all of it. That may take
+/// forever, for example if the disk is full. Returns `false` if the caller has left meanwhile.
 pub(crate) fn wait_for_start(node: &dyn Operate, is_caller_waiting: Awaited<'_>) -> bool {
     wait_while_opening(node, None, is_caller_waiting)
 }
 
-/// Returns after how many checks a command is answered although the node still recovers its data; `None` if it needs the keys.
+/// Returns after how many checks a command is answered although the node still recovers its data;
+/// `None` if it needs the keys.
 fn start_polls(command: &Command) -> Option<u32> {
     match command {
         Command::Shutdown | Command::Slow | Command::Largest | Command::Health => Some(0),
@@ -118,7 +135,11 @@ fn start_polls(command: &Command) -> Option<u32> {
     }
 }
 
-fn wait_while_opening(node: &dyn Operate, mut left: Option<u32>, is_caller_waiting: Awaited<'_>) -> bool {
+fn wait_while_opening(
+    node: &dyn Operate,
+    mut left: Option<u32>,
+    is_caller_waiting: Awaited<'_>,
+) -> bool {
     let is_opening = || {
         let status = node.status();
         status.is_ok_and(|status| status.standing == Standing::Opening && status.trouble.is_none())

@@ -48,8 +48,11 @@ impl Row {
             .filter(|row| (row.name(), row.required_flag()) == (self.name(), self.required_flag()));
         let forms: Vec<String> = alike.map(|row| format!("`{}`", row.form)).collect();
         let takes_all = self.only_reads() && self.form.contains("PREFIX");
-        let parts =
-            [&forms.join(", or ")[..], if takes_all { "`\"\"` stands for all keys" } else { "" }, self.notes];
+        let parts = [
+            &forms.join(", or ")[..],
+            if takes_all { "`\"\"` stands for all keys" } else { "" },
+            self.notes,
+        ];
         format!(
             "the form of this command is {}",
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("; ")

@@ -29,7 +29,9 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
         let wrong = |why| format!("operation {number}: {why}; {}", form());
         let Object { fields, repeated } = object(given).map_err(wrong)?;
         if let Some(name) = repeated {
-            return Err(format!("operation {number}: `{name}` is given twice: make an operation of each"));
+            return Err(format!(
+                "operation {number}: `{name}` is given twice: make an operation of each"
+            ));
         }
         ops.push(operation(Fields(fields)).map_err(wrong)?);
     }
@@ -38,8 +40,9 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
 
 /// Returns the text of each operation.
 fn split(text: &[u8]) -> Result<Vec<&RawValue>, String> {
-    serde_json::from_slice(text)
-        .map_err(|error| if error.is_data() { form() } else { format!("not JSON: {error}; {}", form()) })
+    serde_json::from_slice(text).map_err(|error| {
+        if error.is_data() { form() } else { format!("not JSON: {error}; {}", form()) }
+    })
 }
 
 fn object(given: &RawValue) -> Result<Object, String> {
@@ -52,15 +55,16 @@ fn form() -> String {
     format!("the form is `{FORM}`, and a check takes `revision`, `value` or `absent`")
 }
 
-/// Refuses a text with `\x`. `ctl` means other bytes by it, but in the JSON of a user it can be a part of a path or a script.
+/// Refuses a text with `\x`. `ctl` means other bytes by it, but in the JSON of a user it can be a
+/// part of a path or a script.
 pub(super) fn refuse_escapes(text: &[u8]) -> Result<(), String> {
     if !text.contains(&b'\\') {
         return Ok(());
     }
     for (number, fields) in (1..).zip(objects(text)) {
         let mut texts = ["value"].into_iter().chain(KEY_FIELDS);
-        if let Some(name) =
-            texts.find(|name| fields.get(*name).and_then(Value::as_str).is_some_and(text::has_escape))
+        if let Some(name) = texts
+            .find(|name| fields.get(*name).and_then(Value::as_str).is_some_and(text::has_escape))
         {
             return Err(format!("operation {number}: {}", ambiguous(name)));
         }
@@ -138,7 +142,9 @@ impl Fields {
     fn text(&mut self, name: &str) -> Result<Option<Vec<u8>>, String> {
         match self.0.remove(name) {
             None => Ok(None),
-            Some(Value::String(given)) => text::printed(&given).map(Some).ok_or_else(|| ambiguous(name)),
+            Some(Value::String(given)) => {
+                text::printed(&given).map(Some).ok_or_else(|| ambiguous(name))
+            }
             Some(_) => Err(format!("`{name}` takes a text in quotation marks")),
         }
     }
@@ -147,10 +153,12 @@ impl Fields {
     fn bytes(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
         match (self.text(name)?, self.0.remove(hex)) {
             (given, None) => Ok(given),
-            (None, Some(digits)) => match digits.as_str().and_then(|digits| hex::decode(digits).ok()) {
-                None => Err(format!("`{hex}` takes two hexadecimal digits for each byte")),
-                bytes => Ok(bytes),
-            },
+            (None, Some(digits)) => {
+                match digits.as_str().and_then(|digits| hex::decode(digits).ok()) {
+                    None => Err(format!("`{hex}` takes two hexadecimal digits for each byte")),
+                    bytes => Ok(bytes),
+                }
+            }
             (Some(_), Some(_)) => Err(format!("`{hex}` takes the place of `{name}`")),
         }
     }
@@ -159,7 +167,11 @@ impl Fields {
         self.bytes(name, hex)?.map(|key| locks::protect_lock(&key).map(|()| key)).transpose()
     }
 
-    fn number<T>(&mut self, name: &str, read: impl Fn(&Value) -> Option<T>) -> Result<Option<T>, String> {
+    fn number<T>(
+        &mut self,
+        name: &str,
+        read: impl Fn(&Value) -> Option<T>,
+    ) -> Result<Option<T>, String> {
         let Some(given) = self.0.remove(name) else { return Ok(None) };
         read(&given).map(Some).ok_or_else(|| format!("`{name}` takes a whole number"))
     }
@@ -170,7 +182,9 @@ fn operation(mut fields: Fields) -> Result<Op, String> {
     let op = if let Some(key) = fields.written_key("set", "setHex")? {
         let value = value.ok_or("`set` needs a `value`")?;
         match fields.0.remove("seconds") {
-            Some(given) => Op::set(key, value).expires(expiry::seconds(given.to_string().as_bytes())?),
+            Some(given) => {
+                Op::set(key, value).expires(expiry::seconds(given.to_string().as_bytes())?)
+            }
             // For `import`: Redis clients can give a key more than ten years.
             None => match fields.number("milliseconds", |given| given.as_i64()?.try_into().ok())? {
                 Some(ttl) => Op::set_with_any_ttl(key, value.into(), Duration::from_millis(ttl)),
@@ -192,23 +206,30 @@ fn operation(mut fields: Fields) -> Result<Op, String> {
             (Some(revision), None, None) => Op::check(key, Expect::Revision(revision)),
             (None, Some(value), None) => Op::check(key, Expect::value(value)),
             (None, None, Some(true)) => Op::check(key, Expect::Absent),
-            _ => return Err("`check` needs one of `revision`, `value` and `\"absent\":true`".to_owned()),
+            _ => {
+                return Err(
+                    "`check` needs one of `revision`, `value` and `\"absent\":true`".to_owned()
+                );
+            }
         }
     } else if value.is_some() {
         return Err("`value` belongs to `set`, `append` or `check`".to_owned());
     } else if let Some(prefix) = fields.bytes("check_count", "check_countHex")? {
         match (fields.number("min", Value::as_u64)?, fields.number("max", Value::as_u64)?) {
             (None, None) => return Err("`check_count` needs `min`, `max` or both".to_owned()),
-            (min, max) => {
-                Op::check_count(KeyRange::prefix(prefix), min.unwrap_or(0)..=max.unwrap_or(u64::MAX))
-            }
+            (min, max) => Op::check_count(
+                KeyRange::prefix(prefix),
+                min.unwrap_or(0)..=max.unwrap_or(u64::MAX),
+            ),
         }
     } else if let Some(key) = fields.written_key("add", "addHex")? {
         Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
     } else if let Some(key) = fields.written_key("delete", "deleteHex")? {
         Op::delete(key)
     } else {
-        return Err("it is no `check`, `check_count`, `set`, `add`, `append` or `delete`".to_owned());
+        return Err(
+            "it is no `check`, `check_count`, `set`, `add`, `append` or `delete`".to_owned()
+        );
     };
     match fields.0.keys().next() {
         None => Ok(op),
@@ -229,19 +250,30 @@ pub(super) fn batch(node: &dyn Operate, batch: Batch) -> Result<String, Error> {
 
     let operations = batch.operations();
     let result = node.batch(batch)?;
-    let appends =
-        operations.iter().zip(&result.results).filter(|(op, _)| matches!(op.action(), Action::Append(..)));
+    let appends = operations
+        .iter()
+        .zip(&result.results)
+        .filter(|(op, _)| matches!(op.action(), Action::Append(..)));
     // An append has no condition, so its mismatch must not look like a failed check.
-    if let Some((op, _)) = appends.clone().find(|(_, result)| matches!(result, OpResult::Mismatch { .. })) {
+    if let Some((op, _)) =
+        appends.clone().find(|(_, result)| matches!(result, OpResult::Mismatch { .. }))
+    {
         return Err(key_in_the_way(prefix_of_appended(op.key())).into());
     }
     let appended = (0..=u16::MAX)
         .zip(appends)
         .filter(|(_, (_, result))| result.is_applied())
-        .map(|(nth, (op, _))| text::name(&result.appended(prefix_of_appended(op.key()), nth)).into_owned())
+        .map(|(nth, (op, _))| {
+            text::name(&result.appended(prefix_of_appended(op.key()), nth)).into_owned()
+        })
         .collect();
     let BatchResult { revision, applied, results, .. } = result;
-    Ok(json(&Answer { revision, applied, results: results.into_iter().map(ResultText).collect(), appended }))
+    Ok(json(&Answer {
+        revision,
+        applied,
+        results: results.into_iter().map(ResultText).collect(),
+        appended,
+    }))
 }
 
 /// The result of an operation, as the other commands print it.
@@ -261,7 +293,9 @@ impl Serialize for ResultText {
                 None => serializer.serialize_str("mismatch absent"),
             },
             OpResult::NotANumber => serializer.serialize_str("not a number"),
-            OpResult::OutOfRange { value } => serializer.collect_str(&format_args!("out of range {value}")),
+            OpResult::OutOfRange { value } => {
+                serializer.collect_str(&format_args!("out of range {value}"))
+            }
             OpResult::NoSuchLease => serializer.serialize_str("the lease has ended"),
             OpResult::LeaseFull => serializer.serialize_str("the lease is full"),
             OpResult::Skipped => serializer.serialize_str("skipped"),

@@ -5,7 +5,9 @@ use diskeyval_proto::{Member, MemberChange};
 use super::locks::protect_lock;
 use super::row::{Action, Group};
 use super::syntax::{self, Origin};
-use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, batch, error_reply};
+use super::{
+    Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, batch, error_reply,
+};
 use crate::disk::text_files::describe_lookalike;
 
 /// A valid command.
@@ -54,8 +56,11 @@ impl Call {
     /// # Errors
     /// What is wrong with them.
     pub fn of(command: &str, arguments: &[&[u8]]) -> Result<Call, Mistake> {
-        let words: Vec<&[u8]> =
-            command.split(' ').chain((!arguments.is_empty()).then_some("--")).map(str::as_bytes).collect();
+        let words: Vec<&[u8]> = command
+            .split(' ')
+            .chain((!arguments.is_empty()).then_some("--"))
+            .map(str::as_bytes)
+            .collect();
         Call::new(syntax::read_list(&[&words, arguments].concat())?, Origin::Ctl)
     }
 
@@ -64,7 +69,10 @@ impl Call {
             batch::refuse_escapes(&given.values[0])?;
         }
         if given.row.group == Group::Keys && !given.row.only_reads() {
-            given.typed().filter(|(kind, _)| kind.is_key()).try_for_each(|(_, key)| protect_lock(key))?;
+            given
+                .typed()
+                .filter(|(kind, _)| kind.is_key())
+                .try_for_each(|(_, key)| protect_lock(key))?;
         }
         let (for_node, mut for_caller) = match given.row.action {
             Action::Run(_) => (Some(Command::Run(given.clone())), None),
@@ -74,14 +82,15 @@ impl Call {
         if let Some(Command::Backup { file }) = &for_node {
             for_caller = Some(CallerCommand::Backup { file: file.clone() });
         }
-        if let Some(Command::Change(MemberChange::AddLearner { member: Member { node, address: None } })) =
-            &for_node
+        if let Some(Command::Change(MemberChange::AddLearner {
+            member: Member { node, address: None },
+        })) = &for_node
             && origin == Origin::User
             && given.row.required_flag().is_none()
         {
             return Err(given.row.mistake(format!(
-                "`add {node} 1` counts, and `add {node}=HOST:PORT` adds a member; for a member that connects by itself, \
-                 type `add --no-address {node}`"
+                "`add {node} 1` counts, and `add {node}=HOST:PORT` adds a member; for a member \
+                 that connects by itself, type `add --no-address {node}`"
             )));
         }
         Ok(Call { given, for_node, for_caller })
@@ -94,7 +103,8 @@ impl Call {
         Call::new(Arguments::new(row, flags, values).ok()?, Origin::Ctl).ok()
     }
 
-    /// Returns a line that a node reads as exactly this command. Nodes of the release before know neither `--no-address` nor hexadecimal keys.
+    /// Returns a line that a node reads as exactly this command. Nodes of the release before know
+    /// neither `--no-address` nor hexadecimal keys.
     pub fn line(&self) -> Vec<u8> {
         let row = self.given.row;
         if row.required_flag() == Some("--no-address") {
@@ -121,8 +131,9 @@ impl Call {
     }
 
     pub(super) fn into_command(self) -> Result<Command, String> {
-        self.for_node
-            .ok_or_else(|| "this command works with `diskeyval ctl` and `client`, and at a terminal".into())
+        self.for_node.ok_or_else(|| {
+            "this command works with `diskeyval ctl` and `client`, and at a terminal".into()
+        })
     }
 }
 

@@ -1,11 +1,14 @@
-//! `delete --prefix`: saves and deletes keys page by page, for as long as its caller waits. A key that is created meanwhile may stay.
-//! The keys of locks stay, since their holders still work.
+//! `delete --prefix`: saves and deletes keys page by page, for as long as its caller waits. A key
+//! that is created meanwhile may stay. The keys of locks stay, since their holders still work.
 //!
-//! The copy must never pass an older value for the last one. So a key is deleted only at its saved revision. The keys that programs
-//! have written meanwhile are saved once more, as doubtful, and deleted without a condition: a busy key would never match.
+//! The copy must never pass an older value for the last one. So a key is deleted only at its saved
+//! revision. The keys that programs have written meanwhile are saved once more, as doubtful, and
+//! deleted without a condition: a busy key would never match.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, Condition, KeyRangeExt, Lifetime, OpExt, ViewExt, is_lock_key};
+use diskeyval_proto::internal::{
+    Action, Condition, KeyRangeExt, Lifetime, OpExt, ViewExt, is_lock_key,
+};
 use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan, Status, View};
 
 use super::history::replay;
@@ -24,9 +27,12 @@ fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(SafetyCopies, Status)
     if node.is_client() {
         return Err("only `diskeyval ctl` and the prompt of a node save one".into());
     }
-    let (status, view) =
-        node.status().and_then(|status| Ok((status, node.view()?))).map_err(|error| error.to_string())?;
-    let pairs = view.pairs(&KeyRange::prefix(prefix)).map(|(key, found)| (key.to_bytes(), found.value));
+    let (status, view) = node
+        .status()
+        .and_then(|status| Ok((status, node.view()?)))
+        .map_err(|error| error.to_string())?;
+    let pairs =
+        view.pairs(&KeyRange::prefix(prefix)).map(|(key, found)| (key.to_bytes(), found.value));
     safety_copy::find_room(node, &status, pairs).map(|deleted| (deleted, status))
 }
 
@@ -38,7 +44,8 @@ pub fn locate_copy(node: &dyn Operate, prefix: &[u8]) -> String {
     })
 }
 
-/// Answers with `ok REVISION`: where the latest deletion of a prefix with a copy has begun, if that is within these revisions.
+/// Answers with `ok REVISION`: where the latest deletion of a prefix with a copy has begun, if that
+/// is within these revisions.
 pub fn locate_beginning(node: &dyn Operate, prefix: &[u8], earliest: u64, until: u64) -> String {
     let copy = node.status().ok().and_then(|status| {
         Reader::all(node, &status)
@@ -48,8 +55,11 @@ pub fn locate_beginning(node: &dyn Operate, prefix: &[u8], earliest: u64, until:
 }
 
 fn without_copy(why: String) -> Error {
-    Refusal::ByNode { why: format!("{why}; --no-copy deletes without a safety copy"), is_temporary: false }
-        .into()
+    Refusal::ByNode {
+        why: format!("{why}; --no-copy deletes without a safety copy"),
+        is_temporary: false,
+    }
+    .into()
 }
 
 struct Deletion<'d> {
@@ -78,8 +88,10 @@ impl Deletion<'_> {
             }
             let mut keys = Vec::from_iter(page.pairs.into_iter().map(|(key, _)| key));
             let is_cut = self.cut_to_one_step(&mut keys)?;
-            let rest =
-                keys.last().filter(|_| is_cut || page.next.is_some()).map(|last| range.rest(last, false));
+            let rest = keys
+                .last()
+                .filter(|_| is_cut || page.next.is_some())
+                .map(|last| range.rest(last, false));
             keys.retain(|key| !is_lock_key(key));
             if keys.is_empty() {
                 let Some(rest) = rest else { return Ok(()) };
@@ -104,7 +116,8 @@ impl Deletion<'_> {
         }
     }
 
-    /// Drops the keys beyond [`STEP_BYTES`], and returns whether there were any. A client would have to fetch the values for that.
+    /// Drops the keys beyond [`STEP_BYTES`], and returns whether there were any. A client would
+    /// have to fetch the values for that.
     fn cut_to_one_step(&self, keys: &mut Vec<Bytes>) -> Result<bool, Error> {
         if self.node.is_client() {
             return Ok(false);
@@ -125,10 +138,12 @@ impl Deletion<'_> {
         }
         let (deleted, status) = find_room(self.node, prefix).map_err(without_copy)?;
         if status.level < 3 {
-            // `undo` has to know the later deletions, also after a restart. Snapshots have them from the first entry of level 3 on.
-            // If this one fails, `undo` is refused then.
+            // `undo` has to know the later deletions, also after a restart. Snapshots have them
+            // from the first entry of level 3 on. If this one fails, `undo` is refused then.
             let _ = self.node.batch(
-                Op::new(prefix.to_vec(), Action::Check).with_condition(Condition::AbsentSince(0)).into(),
+                Op::new(prefix.to_vec(), Action::Check)
+                    .with_condition(Condition::AbsentSince(0))
+                    .into(),
             );
         }
         Writer::create(&deleted, &status, prefix, self.before).map(Some).map_err(without_copy)
@@ -145,7 +160,12 @@ impl Deletion<'_> {
         Ok(failed)
     }
 
-    fn save_and_delete(&mut self, copy: &Writer, keys: &[Bytes], range: &KeyRange) -> Result<(), Error> {
+    fn save_and_delete(
+        &mut self,
+        copy: &Writer,
+        keys: &[Bytes],
+        range: &KeyRange,
+    ) -> Result<(), Error> {
         let (view, unknown) = (self.node.view()?, self.steps.unknown);
         save(copy, &view, false, keys.iter().filter_map(|key| pair(&view, key)).collect())?;
         let as_saved = |key: &Bytes| match view.find(key) {
@@ -161,9 +181,10 @@ impl Deletion<'_> {
         let is_repeated = self.steps.unknown > unknown;
         let latest = self.steps.repeat(|| self.node.view_with(Read::Linearizable))?;
         let changed = failed.iter().map(|place| &keys[*place]);
-        // A repeated write misses the keys that its first attempt has deleted. Otherwise a program has deleted such a key, and may
-        // have written it before.
-        let last_seen = |key| pair(&latest, key).or_else(|| pair(&view, key).filter(|_| !is_repeated));
+        // A repeated write misses the keys that its first attempt has deleted. Otherwise a program
+        // has deleted such a key, and may have written it before.
+        let last_seen =
+            |key| pair(&latest, key).or_else(|| pair(&view, key).filter(|_| !is_repeated));
         save(copy, &latest, true, changed.clone().filter_map(last_seen).collect())?;
         let left = changed.filter(|key| latest.find(key).is_some());
         let ops = Vec::from_iter(left.cloned().map(Op::delete));
@@ -173,7 +194,8 @@ impl Deletion<'_> {
         if ops.is_empty() { Ok(()) } else { self.save_last_values(copy, range) }
     }
 
-    /// Saves the values that the last write has deleted, if the history has them. Otherwise its keys stay doubtful.
+    /// Saves the values that the last write has deleted, if the history has them. Otherwise its
+    /// keys stay doubtful.
     fn save_last_values(&mut self, copy: &Writer, range: &KeyRange) -> Result<(), Error> {
         let (view, mut updates) =
             (self.steps.repeat(|| self.node.view_with(Read::Linearizable))?, Vec::new());
@@ -181,7 +203,11 @@ impl Deletion<'_> {
             updates.extend((update.revision == self.until).then_some(update));
         })?;
         let pairs = updates.iter().filter_map(|update| {
-            Some((&update.key[..], &update.previous.as_ref()?.value[..], view.lifetime_before(update)))
+            Some((
+                &update.key[..],
+                &update.previous.as_ref()?.value[..],
+                view.lifetime_before(update),
+            ))
         });
         copy.save(&[NewPage::deleted(self.until, pairs.collect())]).map_err(without_copy)
     }
@@ -205,13 +231,18 @@ fn save(copy: &Writer, view: &View, is_doubtful: bool, pairs: Vec<Pair<'_>>) -> 
 /// Returns the prefix of those keys with a prefix that can belong to locks, if any can.
 pub fn prefix_of_locks(prefix: &[u8]) -> Option<&[u8]> {
     let queues = QUEUES.as_bytes();
-    if queues.starts_with(prefix) { Some(queues) } else { prefix.starts_with(queues).then_some(prefix) }
+    if queues.starts_with(prefix) {
+        Some(queues)
+    } else {
+        prefix.starts_with(queues).then_some(prefix)
+    }
 }
 
 /// Answers with the number of keys that a deletion would take.
 pub(super) fn count(node: &dyn Operate, prefix: &[u8]) -> Result<String, Error> {
     let mut count = node.scan(Scan::from(KeyRange::prefix(prefix)).count_only())?.count;
-    let mut next = prefix_of_locks(prefix).map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
+    let mut next =
+        prefix_of_locks(prefix).map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
     while let Some(scan) = next {
         let page = node.scan(scan)?;
         count = page
@@ -230,8 +261,13 @@ pub(super) fn delete_prefix(
     wants_copy: bool,
     is_caller_waiting: Awaited<'_>,
 ) -> Result<String, Error> {
-    let mut deletion =
-        Deletion { node, steps: Steps::new(node, is_caller_waiting), count: 0, before: 0, until: 0 };
+    let mut deletion = Deletion {
+        node,
+        steps: Steps::new(node, is_caller_waiting),
+        count: 0,
+        before: 0,
+        until: 0,
+    };
     let mut copy = None;
     let done = deletion.run(prefix, wants_copy, &mut copy, is_caller_waiting);
     let Deletion { steps, count, before, until, .. } = deletion;
@@ -252,7 +288,8 @@ pub(super) fn delete_prefix(
             let until = node.view().map_or(until, |view| view.revision().max(until));
             warn!(target: log::HANDLE, node = %id, "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before} {until}` brings them back {source}");
             text::one_line(&format!(
-                "unknown: {count} keys are deleted, and others may be left: repeat the command ({error})"
+                "unknown: {count} keys are deleted, and others may be left: repeat the command \
+                 ({error})"
             ))
         }
     })

@@ -11,12 +11,18 @@ use crate::api::results::Commit;
 /// Parses a number of seconds, which may have a fraction, as a time to live.
 pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {
     let is_plain = text.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.');
-    let seconds = std::str::from_utf8(text).ok().filter(|_| is_plain).and_then(|text| text.parse().ok());
+    let seconds =
+        std::str::from_utf8(text).ok().filter(|_| is_plain).and_then(|text| text.parse().ok());
     let ttl = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).and_then(whole);
     ttl.ok_or_else(|| "SECONDS is a number between 0.01 and 315360000 (10 years)".to_owned())
 }
 
-pub(super) fn set(node: &dyn Operate, key: Vec<u8>, value: Vec<u8>, ttl: Duration) -> Result<String, Error> {
+pub(super) fn set(
+    node: &dyn Operate,
+    key: Vec<u8>,
+    value: Vec<u8>,
+    ttl: Duration,
+) -> Result<String, Error> {
     let result = node.batch(Op::set(key, value).expires(ttl).into())?;
     Commit::try_from(result).map(|commit| format!("ok {}", commit.revision))
 }

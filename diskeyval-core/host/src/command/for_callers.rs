@@ -1,4 +1,5 @@
-//! The commands that use the files of their caller, or print more than one line. The command `diskeyval` carries them out.
+//! The commands that use the files of their caller, or print more than one line. The command
+//! `diskeyval` carries them out.
 
 use super::Arguments;
 
@@ -17,7 +18,8 @@ pub enum CallerCommand {
     InitFrom { file: String },
 }
 
-/// What the user has said about the source of an import. Without it, a source that needs one of these is refused.
+/// What the user has said about the source of an import. Without it, a source that needs one of
+/// these is refused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportFlags {
     /// `\x` is text.
@@ -65,8 +67,14 @@ mod tests {
             ("\u{feff}keys a/\r", CallerCommand::Keys { prefix: "a/".into() }),
             (r#"keys """#, CallerCommand::Keys { prefix: Vec::new() }),
             (r#"get --raw "a \\xff""#, CallerCommand::GetRaw { key: b"a \xff".into() }),
-            ("setfile k my file", CallerCommand::SetFile { key: "k".into(), file: "my file".into() }),
-            ("export a", CallerCommand::Export { prefix: "a".into(), file: "-".into(), is_local: false }),
+            (
+                "setfile k my file",
+                CallerCommand::SetFile { key: "k".into(), file: "my file".into() },
+            ),
+            (
+                "export a",
+                CallerCommand::Export { prefix: "a".into(), file: "-".into(), is_local: false },
+            ),
             (
                 "import a b --literal",
                 CallerCommand::Import {
@@ -91,10 +99,20 @@ mod tests {
         for line in ["get k", "get -- --rawer", "set k v", "", "# keys"] {
             assert_eq!(parse(line), Ok(None), "{line}");
         }
-        for line in
-            ["keys", "keys a b", r#"keys "a"b"#, "get --raw", "setfile k", "export", "import", "record"]
-        {
-            assert!(parse(line).is_err_and(|why| why.starts_with("the form of this command is")), "{line}");
+        for line in [
+            "keys",
+            "keys a b",
+            r#"keys "a"b"#,
+            "get --raw",
+            "setfile k",
+            "export",
+            "import",
+            "record",
+        ] {
+            assert!(
+                parse(line).is_err_and(|why| why.starts_with("the form of this command is")),
+                "{line}"
+            );
         }
     }
 }

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Command as Write, Doubt, Error, KeyRange, MemberChange,
-    MemberStatus, Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned,
-    View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command as Write, Doubt, Error, KeyRange,
+    MemberChange, MemberStatus, Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal,
+    Scan, Status, Versioned, View, Watched,
 };
 
 use super::operate::{Operate, caller_has_left, not_for_clients};
@@ -17,7 +17,8 @@ use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, Pins, wait
 use crate::net::renewal::RenewalError;
 
 impl Handle {
-    /// Returns the peers from the configuration of this node. For the present members, use [`members`](Handle::members).
+    /// Returns the peers from the configuration of this node. For the present members, use
+    /// [`members`](Handle::members).
     pub fn peers(&self) -> Vec<Peer> {
         self.shared().about.peers.clone()
     }
@@ -73,7 +74,8 @@ impl<N: AsRef<Handle>> Operate for N {
         is_caller_waiting: Awaited<'_>,
     ) -> Result<Option<Lock>, Error> {
         let handle = self.as_ref();
-        let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_caller_waiting))?;
+        let held =
+            wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_caller_waiting))?;
         Ok(held.inspect(Lock::lend))
     }
 
@@ -97,7 +99,12 @@ impl<N: AsRef<Handle>> Operate for N {
         wait(self.as_ref().watch(range.clone())).map(|watcher| watcher.position())
     }
 
-    fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error> {
+    fn watched(
+        &self,
+        range: KeyRange,
+        after: Position,
+        timeout: Duration,
+    ) -> Result<Watched, Error> {
         wait(self.as_ref().with_timeout(timeout).watched(range, after))
     }
 
@@ -172,12 +179,15 @@ impl<N: AsRef<Handle>> Operate for N {
         is_caller_waiting: Awaited<'_>,
     ) -> Result<u64, Error> {
         let handle = self.as_ref().require_node()?;
-        Ok(handle.wait_while(handle.with_timeout(timeout).init_from(backup), is_caller_waiting)?.revision)
+        Ok(handle
+            .wait_while(handle.with_timeout(timeout).init_from(backup), is_caller_waiting)?
+            .revision)
     }
 
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error> {
-        let recovery =
-            wait(self.as_ref().require_node()?.with_timeout(timeout).recover_accepting_data_loss())?;
+        let recovery = wait(
+            self.as_ref().require_node()?.with_timeout(timeout).recover_accepting_data_loss(),
+        )?;
         Ok(recovery.revision)
     }
 

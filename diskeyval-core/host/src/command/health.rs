@@ -14,7 +14,8 @@ pub(crate) struct Verdict {
     pub(crate) tolerated_failures: Option<usize>,
     /// Which node leads, if one does.
     leader: Option<String>,
-    /// Which machine or zone has all voters, if one does. That is no problem: many clusters have only one.
+    /// Which machine or zone has all voters, if one does. That is no problem: many clusters have
+    /// only one.
     shared_place: Option<String>,
     /// What an observer does differently. Its own list of clients lets nobody in.
     redirection: Option<&'static str>,
@@ -32,7 +33,8 @@ fn shared_place(status: &Status) -> Option<String> {
     let shared = |place: fn(&MemberStatus) -> Option<&String>| {
         place(first).filter(|_| voters.iter().all(|voter| place(voter) == place(first)))
     };
-    let machine = shared(|voter| voter.machine.as_ref()).map(|name| format!(" on the machine {name}"));
+    let machine =
+        shared(|voter| voter.machine.as_ref()).map(|name| format!(" on the machine {name}"));
     let zone = shared(|voter| voter.zone.as_ref()).map(|name| format!(" in the zone {name}"));
     let places: String = machine.into_iter().chain(zone).collect();
     (!places.is_empty()).then(|| format!("all voters are{places}"))
@@ -49,7 +51,8 @@ impl Verdict {
             (false, _) => UNHEALTHY,
         };
         // What a removed node knows of the leader is outdated.
-        let leader = status.leader.as_ref().filter(|_| !matches!(status.standing, Standing::Removed(_)));
+        let leader =
+            status.leader.as_ref().filter(|_| !matches!(status.standing, Standing::Removed(_)));
         Verdict {
             word,
             shared_place: shared_place(status),
@@ -64,7 +67,8 @@ impl Verdict {
         }
     }
 
-    /// Says how many failures the cluster tolerates, if it serves and this node knows. Scripts look for `tolerates` and a digit.
+    /// Says how many failures the cluster tolerates, if it serves and this node knows. Scripts look
+    /// for `tolerates` and a digit.
     pub(crate) fn tolerance(&self) -> Option<String> {
         let failures = match self.tolerated_failures.filter(|_| self.word != UNHEALTHY)? {
             0 => "no failure".into(),
@@ -74,7 +78,8 @@ impl Verdict {
         Some(format!("the cluster tolerates {failures}"))
     }
 
-    /// Returns the answer of `health`. Scripts look for its first word, and for `nothing is wrong` at its end.
+    /// Returns the answer of `health`. Scripts look for its first word, and for `nothing is wrong`
+    /// at its end.
     pub(crate) fn line(&self) -> String {
         let facts: Vec<String> = self
             .leader
@@ -112,7 +117,8 @@ pub(crate) async fn health(
     status: impl AsyncFnOnce() -> Result<Status, Error>,
 ) -> String {
     let read = get(Bytes::new(), Read::Linearizable).await.err();
-    // A client may not be allowed to read that key. A node that has no majority ends its connection.
+    // A client may not be allowed to read that key. A node that has no majority ends its
+    // connection.
     let obstacle = read.filter(|error| !is_client || error.is_retryable());
     let why = |error: Error| error.to_string().trim_start_matches("refused: ").to_owned();
     let verdict = match (status().await.map(|status| Verdict::of(&status)), obstacle) {
@@ -141,16 +147,19 @@ mod tests {
         let mut status = node(1);
         assert_eq!(
             verdict(&status),
-            "healthy: node-1 leads in term 7, the cluster tolerates 1 failure, and nothing is wrong"
+            "healthy: node-1 leads in term 7, the cluster tolerates 1 failure, and nothing is \
+             wrong"
         );
         status.members[1].lag = Some(1200);
         assert_eq!(
             verdict(&status),
-            "degraded: node-2 lacks 1200 entries; node-1 leads in term 7, and the cluster tolerates no failure"
+            "degraded: node-2 lacks 1200 entries; node-1 leads in term 7, and the cluster \
+             tolerates no failure"
         );
         status.members[1].lag = Some(1_956_884_132_390_600);
         assert!(
-            verdict(&status).starts_with("degraded: node-2 has not copied the data of the cluster yet; ")
+            verdict(&status)
+                .starts_with("degraded: node-2 has not copied the data of the cluster yet; ")
         );
         status.members[1].linked = false;
         assert!(
@@ -170,8 +179,9 @@ mod tests {
             .members
             .iter_mut()
             .for_each(|one| (one.machine, one.zone) = (Some("m".into()), Some("z".into())));
-        let expected =
-            |place: &str| verdict(&node(1)).replace(", the", &format!(", all voters are {place}, the"));
+        let expected = |place: &str| {
+            verdict(&node(1)).replace(", the", &format!(", all voters are {place}, the"))
+        };
         assert_eq!(verdict(&status), expected("on the machine m in the zone z"));
         status.members[2].machine = Some("other".into());
         assert!(

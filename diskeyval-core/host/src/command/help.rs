@@ -41,7 +41,8 @@ pub fn list_commands(is_client: bool) -> String {
         (!lines.is_empty()).then(|| format!("{heading}:\n{lines}\n"))
     });
     groups.collect::<String>()
-        + "What fails answers `refused: WHY` (no effect), or `unknown: WHY` (perhaps an effect, or later).\n"
+        + "What fails answers `refused: WHY` (no effect), or `unknown: WHY` (perhaps an effect, or \
+           later).\n"
 }
 
 /// Returns the answer to `help` for a program.
@@ -51,7 +52,8 @@ pub fn list_in_one_line() -> String {
     };
     let forms: Vec<_> = all_commands().map(form).collect();
     format!(
-        "commands: {}; else refused: WHY, unknown: WHY (writes, transfer, changes of members) or error: WHY",
+        "commands: {}; else refused: WHY, unknown: WHY (writes, transfer, changes of members) or \
+         error: WHY",
         forms.join("; ")
     )
 }
@@ -62,18 +64,31 @@ pub fn list_in_one_line() -> String {
 /// There is no such command.
 pub fn describe_command(name: &[u8]) -> Result<String, String> {
     let describe = |row: &Row| {
-        let answer = if row.answers.is_empty() { String::new() } else { format!("answer: {}", row.answers) };
-        let callers = if row.is_for_clients() { "" } else { "not for remote clients: use `diskeyval ctl`" };
-        let parts = [row.does].into_iter().chain(row.notes.split("; ")).chain([&answer[..], callers]);
-        format!("{}\n{}", row.form, parts.filter(|part| !part.is_empty()).map(indented).collect::<String>())
+        let answer =
+            if row.answers.is_empty() { String::new() } else { format!("answer: {}", row.answers) };
+        let callers =
+            if row.is_for_clients() { "" } else { "not for remote clients: use `diskeyval ctl`" };
+        let parts =
+            [row.does].into_iter().chain(row.notes.split("; ")).chain([&answer[..], callers]);
+        format!(
+            "{}\n{}",
+            row.form,
+            parts.filter(|part| !part.is_empty()).map(indented).collect::<String>()
+        )
     };
-    let forms: Vec<String> = TABLE.iter().filter(|row| row.name().as_bytes() == name).map(describe).collect();
+    let forms: Vec<String> =
+        TABLE.iter().filter(|row| row.name().as_bytes() == name).map(describe).collect();
     if forms.is_empty() { Err(no_command(name)) } else { Ok(forms.join("\n")) }
 }
 
-pub(super) fn in_one_line(_: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
-    let joined =
-        |help: String| help.trim_end().replace("\n    ", " ").replace("\n  ", "; ").replace("\n\n", ". ");
+pub(super) fn in_one_line(
+    _: &dyn Operate,
+    given: &Arguments,
+    _: Awaited<'_>,
+) -> Result<Response, Error> {
+    let joined = |help: String| {
+        help.trim_end().replace("\n    ", " ").replace("\n  ", "; ").replace("\n\n", ". ")
+    };
     Ok(describe_command(&given.bytes(0)).map_or_else(|why| error_reply(&why), joined).into())
 }
 

@@ -13,7 +13,8 @@ use super::{Arguments, Awaited, Operate, Piece, Response, Stream, text};
 /// How many values `history` shows by default.
 const SHOWN: usize = 100;
 
-/// Passes on each update of a range after a revision, up to a view. Returns `false` if the history lacks some of them.
+/// Passes on each update of a range after a revision, up to a view. Returns `false` if the history
+/// lacks some of them.
 pub(super) fn replay(
     node: &dyn Operate,
     range: &KeyRange,
@@ -22,9 +23,16 @@ pub(super) fn replay(
     mut each: impl FnMut(Update),
 ) -> Result<bool, Error> {
     while after < until.revision() {
-        match node.watched(range.clone(), Position::new(until.position().cluster(), after), Duration::ZERO)? {
+        match node.watched(
+            range.clone(),
+            Position::new(until.position().cluster(), after),
+            Duration::ZERO,
+        )? {
             Watched::Updates { updates, position } if position.revision() > after => {
-                updates.into_iter().filter(|update| update.revision <= until.revision()).for_each(&mut each);
+                updates
+                    .into_iter()
+                    .filter(|update| update.revision <= until.revision())
+                    .for_each(&mut each);
                 after = position.revision();
             }
             _ => return Ok(false),
@@ -52,7 +60,11 @@ pub(super) fn replay_all<T: Default>(
     }
 }
 
-pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+pub(super) fn of_key(
+    node: &dyn Operate,
+    given: &Arguments,
+    _: Awaited<'_>,
+) -> Result<Response, Error> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Line<'v> {
@@ -80,10 +92,13 @@ pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> R
         None => view.find(&key).map(|found| found.to_versioned()),
     };
     // A new TTL shares the value of the update before it.
-    let own_values =
-        latest.iter().filter(|update| update.cause != Cause::Expiry).flat_map(|update| &update.value);
+    let own_values = latest
+        .iter()
+        .filter(|update| update.cause != Cause::Expiry)
+        .flat_map(|update| &update.value);
     let bytes = own_values.map(|value| value.len()).sum();
-    let updates = latest.into_iter().map(|update| (update.revision, Some(event(update.cause)), update.value));
+    let updates =
+        latest.into_iter().map(|update| (update.revision, Some(event(update.cause)), update.value));
     let values = updates.chain(oldest.map(|found| (found.revision, None, Some(found.value))));
     let lines = values.take(limit).enumerate().map(move |(place, (revision, event, value))| {
         let age_seconds =
@@ -92,8 +107,10 @@ pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> R
         let line = json(&Line { revision, event, value: value.as_deref(), age_seconds });
         if place == 0 { line } else { format!(",{line}") }
     });
-    let mut chunks =
-        [format!(r#","reachesBackTo":{after},"values":["#)].into_iter().chain(lines).chain(["]".into()]);
+    let mut chunks = [format!(r#","reachesBackTo":{after},"values":["#)]
+        .into_iter()
+        .chain(lines)
+        .chain(["]".into()]);
     let pieces = move |_: &mut usize| {
         chunks.next().map_or(Piece::Answer("ok".into()), |chunk| Piece::Chunk(chunk.into()))
     };

@@ -18,7 +18,8 @@ pub(super) fn init(
     Ok(answer_init(node, None, None, is_caller_waiting).into())
 }
 
-/// Carries out `init`, with the bytes of a backup if there is one, and returns the answer. Without a `timeout`, it waits for 60 s.
+/// Carries out `init`, with the bytes of a backup if there is one, and returns the answer. Without
+/// a `timeout`, it waits for 60 s.
 pub fn answer_init(
     node: &dyn Operate,
     backup: Option<&mut dyn Read>,
@@ -27,12 +28,12 @@ pub fn answer_init(
 ) -> String {
     let timeout = timeout.unwrap_or(INIT_TIMEOUT);
     let answer = match backup.map(|bytes| read_backup_from(bytes, Path::new("the backup"))) {
-        None => {
-            node.init(timeout, is_caller_waiting).map(|is_new| if is_new { "ok" } else { "exists" }.into())
-        }
-        Some(Ok(backup)) => {
-            node.init_from(backup, timeout, is_caller_waiting).map(|revision| format!("ok {revision}"))
-        }
+        None => node
+            .init(timeout, is_caller_waiting)
+            .map(|is_new| if is_new { "ok" } else { "exists" }.into()),
+        Some(Ok(backup)) => node
+            .init_from(backup, timeout, is_caller_waiting)
+            .map(|revision| format!("ok {revision}")),
         Some(Err(error)) => Ok(error_reply(&error.to_string())),
     };
     answer.unwrap_or_else(|error| text::one_line(&error.to_string()))

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
+use diskeyval_proto::{
+    Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position,
+};
 
 use super::syntax::Origin;
 use super::{Arguments, Call};
@@ -116,7 +118,8 @@ pub enum Command {
 }
 
 impl Command {
-    /// Parses a line of a user. Returns `None` for a blank line, and for a comment, which begins with `#`.
+    /// Parses a line of a user. Returns `None` for a blank line, and for a comment, which begins
+    /// with `#`.
     ///
     /// # Errors
     /// What is wrong with the line.
@@ -125,7 +128,10 @@ impl Command {
     }
 
     pub(super) fn parse_from(line: &[u8], origin: Origin) -> Result<Option<Command>, String> {
-        Call::parse_from(line, origin).map_err(|mistake| mistake.why)?.map(Call::into_command).transpose()
+        Call::parse_from(line, origin)
+            .map_err(|mistake| mistake.why)?
+            .map(Call::into_command)
+            .transpose()
     }
 }
 
@@ -144,7 +150,9 @@ pub(super) fn expire(given: &Arguments) -> Result<Command, String> {
 
 pub(super) fn range(given: &Arguments) -> Result<Command, String> {
     match KeyRange::between(given.bytes(0), given.bytes(1)) {
-        range if range.is_reversed() => Err("the range ends before it starts: exchange FROM and TO".into()),
+        range if range.is_reversed() => {
+            Err("the range ends before it starts: exchange FROM and TO".into())
+        }
         range => Ok(Command::Scan { range, limit: given.number(2), is_hex: given.has("--hex") }),
     }
 }
@@ -156,15 +164,18 @@ pub(super) fn changes(given: &Arguments) -> Result<Command, String> {
     let after = given.text(1).filter(|text| text != "now").map(|text| text.parse::<Position>());
     let after = after.transpose().map_err(|error| error.to_string())?;
     match given.text(2).map_or(Ok(0), |_| given.parsed(2))? {
-        seconds @ ..=MAX_SECONDS => {
-            Ok(Command::Changes { range: given.prefix(), after, within: Duration::from_secs(seconds) })
-        }
+        seconds @ ..=MAX_SECONDS => Ok(Command::Changes {
+            range: given.prefix(),
+            after,
+            within: Duration::from_secs(seconds),
+        }),
         _ => Err(format!("SECONDS is at most {MAX_SECONDS}")),
     }
 }
 
 pub(super) fn transfer(given: &Arguments) -> Result<Command, String> {
-    let to = given.text(0).map(|id| NodeId::new(&id)).transpose().map_err(|error| error.to_string())?;
+    let to =
+        given.text(0).map(|id| NodeId::new(&id)).transpose().map_err(|error| error.to_string())?;
     Ok(Command::Transfer { to })
 }
 
@@ -177,7 +188,9 @@ pub(super) fn change(given: &Arguments) -> Result<Command, String> {
         ("add", [member]) if member.address.is_none() || given.row.required_flag().is_none() => {
             MemberChange::AddLearner { member: member.clone() }
         }
-        ("promote", [Member { node, address: None }]) => MemberChange::Promote { node: node.clone() },
+        ("promote", [Member { node, address: None }]) => {
+            MemberChange::Promote { node: node.clone() }
+        }
         ("remove", [Member { node, address: None }]) => MemberChange::Remove { node: node.clone() },
         ("address", [Member { node, address: Some(address) }]) => {
             MemberChange::UpdateAddress { node: node.clone(), address: address.clone() }

@@ -23,8 +23,8 @@ pub fn read_line(input: &mut impl BufRead, longest: usize) -> io::Result<Line> {
 
 /// Reads a line, without its end. If it is longer than `longest`, it is skipped.
 ///
-/// A caller that dies in the middle of a line ends the input, too. So a last line without a line feed counts only if its caller waits
-/// for the answer.
+/// A caller that dies in the middle of a line ends the input, too. So a last line without a line
+/// feed counts only if its caller waits for the answer.
 ///
 /// # Errors
 /// Those of the reader.
@@ -43,7 +43,11 @@ pub fn read_command(
             Err(error) => return Err(error),
         };
         // `contains` is many times as quick, and most chunks of a long line have no end.
-        let end = if chunk.contains(&b'\n') { chunk.iter().position(|byte| *byte == b'\n') } else { None };
+        let end = if chunk.contains(&b'\n') {
+            chunk.iter().position(|byte| *byte == b'\n')
+        } else {
+            None
+        };
         let part = &chunk[..end.unwrap_or(chunk.len())];
         let over = chunk.is_empty();
         begun |= !over;
@@ -87,8 +91,14 @@ mod tests {
         let whole = |text: &str| Line::Whole(text.into());
         for buffer in [1, 2, 3, 7, 64] {
             let cut = lines(b"12345\n123456\n\n1234567890123\nab\r\nend", buffer);
-            let expected =
-                [whole("12345"), Line::TooLong, whole(""), Line::TooLong, whole("ab\r"), whole("end")];
+            let expected = [
+                whole("12345"),
+                Line::TooLong,
+                whole(""),
+                Line::TooLong,
+                whole("ab\r"),
+                whole("end"),
+            ];
             assert_eq!(cut, expected, "{buffer}");
         }
         assert_eq!(lines(b"", 8), []);

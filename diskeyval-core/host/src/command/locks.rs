@@ -21,15 +21,16 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
 /// Why `lock` needs a command, and why there is no plain `unlock`.
-pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, \
-    and is released when that ends: put the work into COMMAND of \
-    `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
+pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is released \
+                                      when that ends: put the work into COMMAND of `diskeyval ctl \
+                                      lock K SECONDS COMMAND...`, or of `diskeyval client`";
 
-/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder works.
+/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder
+/// works.
 pub(super) fn protect_lock(key: &[u8]) -> Result<(), String> {
     if is_lock_key(key) {
-        return Err("the key belongs to a lock, which only its holder releases: \
-                    `unlock --force K` takes a lock away"
+        return Err("the key belongs to a lock, which only its holder releases: `unlock --force \
+                    K` takes a lock away"
             .into());
     }
     Ok(())
@@ -43,7 +44,9 @@ pub fn lock_busy_reply(name: &[u8]) -> String {
 /// Returns the answer for a lock that was lost.
 pub fn lock_lost_reply(name: &[u8]) -> String {
     let name = text::escape(name);
-    format!("refused: the lock \"{name}\" was lost before: another process may have held it meanwhile")
+    format!(
+        "refused: the lock \"{name}\" was lost before: another process may have held it meanwhile"
+    )
 }
 
 /// A process in the queue of a lock.
@@ -54,7 +57,8 @@ struct Place {
     found: Versioned,
 }
 
-/// Returns the places with a prefix, lock by lock, each holder first. The number of leases bounds their number.
+/// Returns the places with a prefix, lock by lock, each holder first. The number of leases bounds
+/// their number.
 fn places(node: &dyn Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
     let (mut places, mut next) = (Vec::new(), Some(Scan::from(KeyRange::prefix(prefix))));
     while let Some(scan) = next {
@@ -111,7 +115,10 @@ impl Process {
 /// Returns the process of a remote client of this node, or the host of a replica.
 fn host_of(place: &Place, status: Option<&Status>, hosts: &Hosts) -> Option<String> {
     let process = status.and_then(|status| status.activity().processes.get(&place.lease.0));
-    process.map(String::as_str).or_else(|| hosts.get(&text::name(&place.found.value))).map(String::from)
+    process
+        .map(String::as_str)
+        .or_else(|| hosts.get(&text::name(&place.found.value)))
+        .map(String::from)
 }
 
 pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
@@ -133,10 +140,18 @@ pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
 }
 
 /// Takes a lock from its holder. With a token, only from that holder.
-pub(super) fn force_unlock(node: &dyn Operate, name: &[u8], token: Option<u64>) -> Result<String, Error> {
+pub(super) fn force_unlock(
+    node: &dyn Operate,
+    name: &[u8],
+    token: Option<u64>,
+) -> Result<String, Error> {
     let shown = text::escape(name);
-    let Some(Place { key, lease, found, .. }) = places(node, &queue_prefix(name))?.into_iter().next() else {
-        return Ok(format!("refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"));
+    let Some(Place { key, lease, found, .. }) =
+        places(node, &queue_prefix(name))?.into_iter().next()
+    else {
+        return Ok(format!(
+            "refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"
+        ));
     };
     let held = token.unwrap_or(found.revision);
     // A client cannot end the lease of another process. The holder watches its key, too.
@@ -146,11 +161,14 @@ pub(super) fn force_unlock(node: &dyn Operate, name: &[u8], token: Option<u64>) 
             let holder = text::escape(&found.value);
             // The node of a client logs the release.
             if !node.is_client() {
-                let holder = node.status().as_ref().map(Hosts::of).unwrap_or_default().add_to(&holder);
+                let holder =
+                    node.status().as_ref().map(Hosts::of).unwrap_or_default().add_to(&holder);
                 crate::log::warn!(target: crate::log::HANDLE, node = %node.id(), token = held, "`unlock --force` has taken the lock \"{shown}\" from {holder}");
             }
             format!("ok {held} {holder}")
         }
-        false => format!("refused: the token {held} does not hold the lock \"{shown}\": see `locks`"),
+        false => {
+            format!("refused: the token {held} does not hold the lock \"{shown}\": see `locks`")
+        }
     })
 }

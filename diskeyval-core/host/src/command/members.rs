@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{Error, MAX_MEMBERS, Member, MemberChange, MemberRole, NodeId, Read, Refusal};
+use diskeyval_proto::{
+    Error, MAX_MEMBERS, Member, MemberChange, MemberRole, NodeId, Read, Refusal,
+};
 
 use super::operate::Operate;
 
@@ -21,7 +23,8 @@ pub(super) fn resolve(node: &dyn Operate, name: &mut NodeId) -> Result<(), Error
         [id] => name.clone_from(id),
         several => {
             let ids: Vec<&str> = several.iter().map(|id| id.as_str()).collect();
-            let why = format!("the host {name} has several replicas: name one of {}", ids.join(", "));
+            let why =
+                format!("the host {name} has several replicas: name one of {}", ids.join(", "));
             return Err(Refusal::ByNode { why, is_temporary: false }.into());
         }
     }
@@ -48,7 +51,9 @@ pub(super) fn change(
     }
     let mistake = match &change {
         _ if node.is_client() => None,
-        MemberChange::AddLearner { member: Member { node: id, address: None } } => check_addition(node, id),
+        MemberChange::AddLearner { member: Member { node: id, address: None } } => {
+            check_addition(node, id)
+        }
         MemberChange::Remove { node: id } => check_removal(node, id),
         _ => None,
     };
@@ -63,25 +68,28 @@ pub(super) fn change(
 /// The `ctl` of 0.1.7 also sends `add K` if its user has forgotten the number of `add K BY`.
 fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
     let key = || Bytes::copy_from_slice(id.as_str().as_bytes());
-    let found = node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
+    let found =
+        node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
     let is_known =
         node.status().is_ok_and(|status| status.members.iter().any(|member| member.node_id == *id));
     match found {
         _ if is_known => None,
-        Ok(Some(_)) => {
-            Some(format!("{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"))
-        }
+        Ok(Some(_)) => Some(format!(
+            "{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"
+        )),
         _ => None,
     }
 }
 
 /// The library takes the removal of a stranger for done, which would hide a wrong name.
 fn check_removal(node: &dyn Operate, id: &NodeId) -> Option<String> {
-    // After this read the node knows every member that was added before. Without a majority, the change says what is wrong.
+    // After this read the node knows every member that was added before. Without a majority, the
+    // change says what is wrong.
     node.get_with(Bytes::new(), Read::Linearizable).ok()?;
     let mut members = node.status().ok()?.members;
     members.retain(|member| member.part != MemberRole::Stranger);
     let names: Vec<&str> = members.iter().map(|member| member.node_id.as_str()).collect();
-    (!names.contains(&id.as_str()))
-        .then(|| format!("{id} is no member, or was removed before: the members are {}", names.join(", ")))
+    (!names.contains(&id.as_str())).then(|| {
+        format!("{id} is no member, or was removed before: the members are {}", names.join(", "))
+    })
 }

@@ -5,8 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Command as Write, Error, KeyRange, MemberChange, MemberStatus,
-    Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command as Write, Error, KeyRange, MemberChange,
+    MemberStatus, Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status,
+    Versioned, View, Watched,
 };
 use serde::Serialize;
 
@@ -17,8 +18,9 @@ use crate::api::handle::{Lock, Pins};
 use crate::disk::deleted::SafetyCopies;
 use crate::net::renewal::RenewalError;
 
-/// A node or client that commands are sent to. Calls block until it has answered. Each corresponds to the method of the same name of
-/// an adapter's `Node`. Every handle implements this; tests do, to let other programs write between the steps of a command.
+/// A node or client that commands are sent to. Calls block until it has answered. Each corresponds
+/// to the method of the same name of an adapter's `Node`. Every handle implements this; tests do,
+/// to let other programs write between the steps of a command.
 #[allow(missing_docs)]
 pub trait Operate {
     fn id(&self) -> &NodeId;
@@ -42,7 +44,12 @@ pub trait Operate {
     /// Returns the present position, for a watch of a range from now on.
     fn position(&self, range: &KeyRange) -> Result<Position, Error>;
     /// Waits for updates of a range after a position.
-    fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
+    fn watched(
+        &self,
+        range: KeyRange,
+        after: Position,
+        timeout: Duration,
+    ) -> Result<Watched, Error>;
     /// Returns a linearizable backup.
     fn backup(&self) -> Result<BackupStream, Error>;
     /// Returns where a view or backup has to be counted while its caller reads it.
@@ -84,7 +91,8 @@ pub trait Operate {
     fn wait_ready(&self, timeout: Duration) -> Result<(), Error>;
     /// Returns whether the node was asked to stop.
     fn is_stopping(&self) -> bool;
-    /// Stops the node, and returns when everything is closed. Fails if the thread of the node is blocked.
+    /// Stops the node, and returns when everything is closed. Fails if the thread of the node is
+    /// blocked.
     fn quit(&self) -> Result<(), Error>;
 }
 

@@ -72,7 +72,8 @@ pub(super) fn changes(
         None => node.position(&range)?,
     };
     let watched = loop {
-        // The last request does not wait. Only such a request fails at a client that reaches no node.
+        // The last request does not wait. Only such a request fails at a client that reaches no
+        // node.
         let wait = within.min(CALLER_POLL_INTERVAL);
         let watched = node.watched(range.clone(), after, wait)?;
         within -= wait;
@@ -90,7 +91,9 @@ pub(super) fn changes(
             write!(f, r#"{{"position":"{position}","updates":"#)?;
             write_list(f, ["[", "]}"], updates.iter().map(update_line))
         }),
-        Watched::Gap { view } => format!(r#"{{"position":"{}","gap":true}}"#, view.position()).into(),
+        Watched::Gap { view } => {
+            format!(r#"{{"position":"{}","gap":true}}"#, view.position()).into()
+        }
     })
 }
 
@@ -116,7 +119,8 @@ pub(super) fn backup(node: &dyn Operate, file: &str) -> String {
     }
 
     if file == "-" || file == "~" {
-        return "refused: a node does not know what - or ~ mean: give a whole path, or use `diskeyval ctl`"
+        return "refused: a node does not know what - or ~ mean: give a whole path, or use \
+                `diskeyval ctl`"
             .into();
     }
     let (mut backup, mut answer) = (Stream::of_backup(node), String::new());

@@ -26,7 +26,8 @@ pub(super) fn largest(view: &View) -> Vec<Value> {
     let mut largest = BinaryHeap::new();
     for (key, found) in view.pairs(&KeyRange::all()) {
         let bytes = Reverse(key.len() + found.value.len());
-        if largest.len() < LARGEST || largest.peek().is_some_and(|(smallest, _)| bytes < *smallest) {
+        if largest.len() < LARGEST || largest.peek().is_some_and(|(smallest, _)| bytes < *smallest)
+        {
             largest.push((bytes, key.to_bytes()));
         }
         if largest.len() > LARGEST {
@@ -41,7 +42,11 @@ pub(super) fn largest(view: &View) -> Vec<Value> {
 }
 
 /// Lists who has used this node, the caller that has written the most bytes first.
-pub(super) fn clients(node: &dyn Operate, _: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+pub(super) fn clients(
+    node: &dyn Operate,
+    _: &Arguments,
+    _: Awaited<'_>,
+) -> Result<Response, Error> {
     let mut status = node.status()?;
     let (hosts, mut callers) = (Hosts::of(&status), std::mem::take(status.callers_mut()));
     callers.retain(|caller| !caller.tally.is_empty());

@@ -1,4 +1,5 @@
-//! The answer to a command: one line, which can be longer than the state. So a list is formatted item by item while it is written.
+//! The answer to a command: one line, which can be longer than the state. So a list is formatted
+//! item by item while it is written.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Display, Formatter};
@@ -26,7 +27,8 @@ impl Response {
         Response(Box::new(move |f| format(f).map(|()| Ending::Whole)))
     }
 
-    /// Creates a JSON object from its members, each of which follows a comma. It can be written once.
+    /// Creates a JSON object from its members, each of which follows a comma. It can be written
+    /// once.
     pub(super) fn object(members: Stream<'static>) -> Response {
         let members = RefCell::new(members);
         Response(Box::new(move |f| {
@@ -49,8 +51,8 @@ impl Response {
     /// Writes the line with its line feed.
     ///
     /// # Errors
-    /// Those of the output, and [`ErrorKind::OutOfMemory`] if the node has cut the reader off. The line then ends with [`CUT_OFF`], and
-    /// has no line feed, so that no caller takes it for whole.
+    /// Those of the output, and [`ErrorKind::OutOfMemory`] if the node has cut the reader off. The
+    /// line then ends with [`CUT_OFF`], and has no line feed, so that no caller takes it for whole.
     pub fn write_to(&self, output: impl Write) -> io::Result<()> {
         let mut output = BufWriter::with_capacity(64 << 10, output);
         let ending = Cell::new(Ending::Whole);

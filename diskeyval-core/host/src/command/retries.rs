@@ -13,7 +13,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The beginnings of answers that mean load, and of those that mean an election. `ctl` and remote clients get refusals only as text.
+/// The beginnings of answers that mean load, and of those that mean an election. `ctl` and remote
+/// clients get refusals only as text.
 const LOAD: [&str; 2] = ["refused: overloaded", "refused: the log holds"];
 const ELECTION: [&str; 4] = [
     "refused: no quorum",
@@ -39,7 +40,8 @@ impl Retries {
     /// Pauses and returns `true` if a step with this answer shall be repeated.
     pub fn wait_after(&mut self, answer: &str) -> bool {
         let now = Clock::new().now();
-        let is_repeated = self.passes(answer) && now.since(*self.failing_since.get_or_insert(now)) < PATIENCE;
+        let is_repeated =
+            self.passes(answer) && now.since(*self.failing_since.get_or_insert(now)) < PATIENCE;
         if is_repeated {
             thread::sleep(PAUSE);
         }
@@ -78,20 +80,26 @@ impl<'c> Steps<'c> {
         }
     }
 
-    pub(super) fn repeat<T>(&mut self, mut step: impl FnMut() -> Result<T, Error>) -> Result<T, Error> {
+    pub(super) fn repeat<T>(
+        &mut self,
+        mut step: impl FnMut() -> Result<T, Error>,
+    ) -> Result<T, Error> {
         loop {
             let done = step();
             if let Err(Error::Unknown(_)) = done {
                 (self.may_have_written, self.unknown) = (true, self.unknown + 1);
             }
             match done {
-                Err(error) if (self.is_caller_waiting)() && self.retries.wait_after(&error.to_string()) => {}
+                Err(error)
+                    if (self.is_caller_waiting)()
+                        && self.retries.wait_after(&error.to_string()) => {}
                 done => return done.inspect(|_| self.retries.succeeded()),
             }
         }
     }
 
-    /// Carries out operations, each by itself. Passes on the place and the result of each, and returns the last revision.
+    /// Carries out operations, each by itself. Passes on the place and the result of each, and
+    /// returns the last revision.
     pub(super) fn write_all(
         &mut self,
         ops: &[Op],
@@ -100,7 +108,8 @@ impl<'c> Steps<'c> {
         let (mut count, mut revision) = (0, None);
         while count < ops.len() {
             let done = self.write(&ops[count..])?;
-            // A check that fails ends its batch, so the operations after it are sent again. The first is never skipped.
+            // A check that fails ends its batch, so the operations after it are sent again. The
+            // first is never skipped.
             for result in done.results.iter().take_while(|result| **result != OpResult::Skipped) {
                 each(count, result);
                 count += 1;
@@ -110,7 +119,8 @@ impl<'c> Steps<'c> {
         Ok(revision)
     }
 
-    /// Carries out as many of the first operations as fit into one write, each by itself. There is a result for each of those.
+    /// Carries out as many of the first operations as fit into one write, each by itself. There is
+    /// a result for each of those.
     fn write(&mut self, ops: &[Op]) -> Result<BatchResult, Error> {
         loop {
             let (node, first) = (self.node, &ops[..ops.len().min(self.limit)]);
@@ -135,7 +145,8 @@ mod tests {
     fn the_texts_are_those_of_the_refusals() {
         let passes = |refusal: Refusal| {
             let answer = Error::from(refusal).to_string();
-            [false, true].map(|has_succeeded| Retries { has_succeeded, failing_since: None }.passes(&answer))
+            [false, true]
+                .map(|has_succeeded| Retries { has_succeeded, failing_since: None }.passes(&answer))
         };
         assert_eq!(
             [Refusal::LogFull { limit: 1 }, Refusal::Overloaded { limit: "" }].map(passes),
@@ -143,8 +154,12 @@ mod tests {
         );
         let why = String::new;
         assert_eq!(
-            [Refusal::NoQuorum { why: why() }, Refusal::NotAdmitted { why: why() }, Refusal::SessionEnded]
-                .map(passes),
+            [
+                Refusal::NoQuorum { why: why() },
+                Refusal::NotAdmitted { why: why() },
+                Refusal::SessionEnded
+            ]
+            .map(passes),
             [[false, true]; 3]
         );
         assert_eq!([Refusal::DiskFull, Refusal::Stopped].map(passes), [[false, false]; 2]);

@@ -1,4 +1,5 @@
-//! A row of the table of commands. The form in the help is also the syntax: `undo PREFIX REVISION [UNTIL] [--dry-run]`.
+//! A row of the table of commands. The form in the help is also the syntax:
+//! `undo PREFIX REVISION [UNTIL] [--dry-run]`.
 
 use diskeyval_proto::Error;
 
@@ -31,7 +32,8 @@ pub(super) enum Group {
     Members,
 }
 
-/// Who may call a command, and whether it changes anything. Those of an operator need the control socket or the prompt of a node.
+/// Who may call a command, and whether it changes anything. Those of an operator need the control
+/// socket or the prompt of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Access {
     AnyReads,

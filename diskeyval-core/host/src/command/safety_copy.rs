@@ -1,4 +1,5 @@
-//! The file in which `delete --prefix` saves keys before it deletes them. It is an export, with [`Mark`]s as comments.
+//! The file in which `delete --prefix` saves keys before it deletes them. It is an export, with
+//! [`Mark`]s as comments.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Write};
@@ -77,7 +78,8 @@ impl NewPage<'_> {
                 Lifetime::Leased | Lifetime::Over => {}
             }
         }
-        self.deleted_at.map_or(Ok(()), |revision| writeln!(file, "# {}", json(&Mark::Deleted(revision))))
+        self.deleted_at
+            .map_or(Ok(()), |revision| writeln!(file, "# {}", json(&Mark::Deleted(revision))))
     }
 }
 
@@ -98,7 +100,11 @@ pub(super) fn find_room<'p>(
         _ => 1,
     };
     let size = |bytes: &[u8]| {
-        if str::from_utf8(bytes).is_ok() { bytes.iter().map(escaped).sum() } else { 2 * bytes.len() as u64 }
+        if str::from_utf8(bytes).is_ok() {
+            bytes.iter().map(escaped).sum()
+        } else {
+            2 * bytes.len() as u64
+        }
     };
     let needed = pairs.map(|(key, value)| size(&key) + size(value) + 48).sum::<u64>()
         + status.state_bytes as u64
@@ -148,7 +154,8 @@ impl Writer {
     /// Notes the revision that has deleted the keys of the last page.
     pub(super) fn note_deletion(&self, revision: u64) -> Result<(), String> {
         let line = format!("# {}\n", json(&Mark::Deleted(revision)));
-        let noted = self.0.open(Access::Append).and_then(|mut file| file.write_all(line.as_bytes()));
+        let noted =
+            self.0.open(Access::Append).and_then(|mut file| file.write_all(line.as_bytes()));
         noted.map_err(|error| self.failed(&error))
     }
 
@@ -164,7 +171,8 @@ pub(super) struct Page {
     /// The deletion was interrupted before it could note that revision.
     pub(super) is_open: bool,
     pub(super) is_doubtful: bool,
-    /// Each with the offset of its line: the values of a page may not fit into memory. A leased key has no line.
+    /// Each with the offset of its line: the values of a page may not fit into memory. A leased key
+    /// has no line.
     pub(super) pairs: Vec<(Bytes, Option<u64>, Lifetime)>,
     /// When the page was saved, since 1970.
     date: Duration,
@@ -199,7 +207,11 @@ impl Reader {
     pub(super) fn all(node: &dyn Operate, status: &Status) -> impl Iterator<Item = Reader> {
         let copies = node.safety_copies().into_iter().flat_map(|deleted| deleted.list());
         copies.filter_map(|copy| {
-            Reader::new(copy.open(Access::Read).ok()?, copy.path().display().to_string(), &cluster_of(status))
+            Reader::new(
+                copy.open(Access::Read).ok()?,
+                copy.path().display().to_string(),
+                &cluster_of(status),
+            )
         })
     }
 
@@ -222,7 +234,8 @@ impl Reader {
         })
     }
 
-    /// Returns `None` at the end. A line that a crash has cut short belongs to a page that was not deleted.
+    /// Returns `None` at the end. A line that a crash has cut short belongs to a page that was not
+    /// deleted.
     fn line_at(&mut self, offset: u64) -> io::Result<Option<Vec<u8>>> {
         let mut line = Vec::new();
         self.input.seek_relative(offset.cast_signed() - self.at.cast_signed())?;
@@ -232,14 +245,18 @@ impl Reader {
 
     pub(super) fn value_at(&mut self, offset: u64) -> io::Result<Bytes> {
         let Line { value, value_hex, .. } =
-            serde_json::from_slice(&self.line_at(offset)?.unwrap_or_default()).map_err(|_| damaged())?;
+            serde_json::from_slice(&self.line_at(offset)?.unwrap_or_default())
+                .map_err(|_| damaged())?;
         field(value, value_hex)
     }
 
     /// Reads the pages, and returns the last revision up to a limit, with whether its page is open.
     pub(super) fn last_revision(&mut self, limit: u64) -> Option<(u64, bool)> {
         let pages = std::iter::from_fn(|| self.next_page(Duration::ZERO).ok().flatten());
-        pages.map(|page| (page.revision, page.is_open)).filter(|(revision, _)| *revision <= limit).max()
+        pages
+            .map(|page| (page.revision, page.is_open))
+            .filter(|(revision, _)| *revision <= limit)
+            .max()
     }
 
     /// Returns the next page, with the TTLs that are left at a date.
@@ -260,13 +277,19 @@ impl Reader {
                         date: Duration::from_millis(unix_ms),
                     });
                 }
-                (Some(Ok(Mark::Deleted(at))), Some(page)) => (page.revision, page.is_open) = (at, false),
+                (Some(Ok(Mark::Deleted(at))), Some(page)) => {
+                    (page.revision, page.is_open) = (at, false)
+                }
                 (None, Some(page)) => {
                     let Line { key, key_hex, seconds, .. } =
                         serde_json::from_slice(&line).map_err(|_| damaged())?;
-                    let ttl = seconds.map(Duration::try_from_secs_f64).transpose().map_err(|_| damaged())?;
+                    let ttl = seconds
+                        .map(Duration::try_from_secs_f64)
+                        .transpose()
+                        .map_err(|_| damaged())?;
                     let lifetime = ttl.map_or(Lifetime::Unlimited, |ttl| {
-                        ttl.checked_sub(now.saturating_sub(page.date)).map_or(Lifetime::Over, Lifetime::Left)
+                        ttl.checked_sub(now.saturating_sub(page.date))
+                            .map_or(Lifetime::Over, Lifetime::Left)
                     });
                     page.pairs.push((field(key, key_hex)?, Some(offset), lifetime));
                 }
@@ -301,8 +324,9 @@ mod tests {
         while let Some(page) = reader.next_page(Duration::from_secs(110)).expect("whole") {
             let doubt = if page.is_doubtful { " doubtful" } else { "" };
             for (key, offset, lifetime) in page.pairs {
-                let value =
-                    offset.map(|offset| reader.value_at(offset).expect("a value")).unwrap_or_default();
+                let value = offset
+                    .map(|offset| reader.value_at(offset).expect("a value"))
+                    .unwrap_or_default();
                 read.push(format!("{} {key:?} {value:?} {lifetime:?}{doubt}", page.revision));
             }
         }
@@ -314,7 +338,11 @@ mod tests {
         assert!(open("safety-copy-1.jsonl", "other").is_none());
         assert_eq!(
             pairs_of("safety-copy-1.jsonl"),
-            [r#"9 b"p/a" b"1" Unlimited"#, r#"9 b"p/b" b"\xff" Left(50s)"#, r#"12 b"p/c" b"" Over"#]
+            [
+                r#"9 b"p/a" b"1" Unlimited"#,
+                r#"9 b"p/b" b"\xff" Left(50s)"#,
+                r#"12 b"p/c" b"" Over"#
+            ]
         );
     }
 
@@ -322,7 +350,11 @@ mod tests {
     fn a_page_can_be_doubtful_and_name_leased_keys() {
         assert_eq!(
             pairs_of("safety-copy-1-doubtful.jsonl"),
-            [r#"9 b"p/b" b"" Leased"#, r#"9 b"p/a" b"1" Unlimited"#, r#"11 b"p/a" b"2" Unlimited doubtful"#]
+            [
+                r#"9 b"p/b" b"" Leased"#,
+                r#"9 b"p/a" b"1" Unlimited"#,
+                r#"11 b"p/a" b"2" Unlimited doubtful"#
+            ]
         );
     }
 }

@@ -47,7 +47,9 @@ fn respond_to(
 ) -> Result<Response, Reply> {
     Err(match line {
         Line::End => Reply::End,
-        Line::TooLong => Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes"))),
+        Line::TooLong => {
+            Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes")))
+        }
         Line::Whole(line) => match Command::parse_from(line, origin) {
             Ok(None) => Reply::None,
             Ok(Some(Command::Shutdown)) => Reply::Quit,
@@ -57,7 +59,8 @@ fn respond_to(
     })
 }
 
-/// Answers one line of `ctl`, which may disconnect. Breaks after `quit` and at the end of the input.
+/// Answers one line of `ctl`, which may disconnect. Breaks after `quit` and at the end of the
+/// input.
 pub(crate) fn answer_line(
     node: &dyn Operate,
     line: &Line,
@@ -81,8 +84,12 @@ pub(crate) fn answer_line(
     Ok(ControlFlow::Continue(()))
 }
 
-/// Returns the length of the longest valid line: a `cas` with the largest values, or a `batch` with one in hexadecimal, and the largest
-/// key with each byte escaped.
+/// Returns the length of the longest valid line: a `cas` with the largest values, or a `batch` with
+/// one in hexadecimal, and the largest key with each byte escaped.
 pub fn max_line_len(limits: &Limits) -> usize {
-    limits.max_value.saturating_mul(2).saturating_add(limits.max_key.saturating_mul(6)).saturating_add(128)
+    limits
+        .max_value
+        .saturating_mul(2)
+        .saturating_add(limits.max_key.saturating_mul(6))
+        .saturating_add(128)
 }

@@ -5,7 +5,8 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
-/// A JSON value whose list or object is left empty. A whole [`Value`] can take fifty times the memory of its text.
+/// A JSON value whose list or object is left empty. A whole [`Value`] can take fifty times the
+/// memory of its text.
 #[derive(Debug)]
 pub struct Shallow(pub Value);
 

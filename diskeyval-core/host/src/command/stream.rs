@@ -1,6 +1,7 @@
 //! Answers that come in chunks: backups, flight recordings, lists of keys, exports, and `state`.
 //!
-//! An export marks binary data in each line, and has no header, so `grep`, `sed` and `cat` keep it valid.
+//! An export marks binary data in each line, and has no header, so `grep`, `sed` and `cat` keep it
+//! valid.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -21,8 +22,10 @@ const CHUNK_BYTES: usize = 256 << 10;
 const CHUNK_KEYS: usize = 4096;
 
 /// Ends a long answer whose state the node has given up.
-pub const CUT_OFF: &str = "refused: the answer is incomplete: slow readers kept more old values in memory than the quota allows, \
-    so the node has cut this one off; repeat the command with a file as its output, or end other exports and backups";
+pub const CUT_OFF: &str = "refused: the answer is incomplete: slow readers kept more old values \
+                           in memory than the quota allows, so the node has cut this one off; \
+                           repeat the command with a file as its output, or end other exports and \
+                           backups";
 
 /// A part of a long answer.
 #[derive(Debug)]
@@ -74,7 +77,9 @@ impl<'n> Stream<'n> {
             CallerCommand::Keys { prefix } => Scan::from(KeyRange::prefix(&prefix[..])).keys_only(),
             CallerCommand::Export { .. } => {
                 return Stream::of_line(
-                    "refused: a client cannot read TTLs, so no exported key would expire: use `diskeyval ctl export`".into(),
+                    "refused: a client cannot read TTLs, so no exported key would expire: use \
+                     `diskeyval ctl export`"
+                        .into(),
                 );
             }
             _ => return Stream::of_line(failed(&not_for_clients())),
@@ -119,7 +124,9 @@ impl<'n> Stream<'n> {
 
     fn of_bytes(bytes: Bytes) -> Stream<'n> {
         let (length, mut bytes) = (bytes.len(), Some(bytes));
-        Stream::new(move |_| bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk))
+        Stream::new(move |_| {
+            bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk)
+        })
     }
 
     pub(super) fn of_pinned(pieces: Pinned<impl FnMut(&mut usize) -> Piece + 'n>) -> Stream<'n> {
@@ -160,7 +167,8 @@ fn pieces_of_view(view: View, mut range: KeyRange, form: Form) -> impl FnMut(&mu
             let is_written = match form {
                 // A lease cannot be carried to another cluster.
                 Form::Export => {
-                    !view.has_lease(key) && form.write(&mut lines, key, found.value, view.expires_in(key))
+                    !view.has_lease(key)
+                        && form.write(&mut lines, key, found.value, view.expires_in(key))
                 }
                 Form::Keys | Form::State => form.write(&mut lines, key, found.value, None),
             };
@@ -192,26 +200,34 @@ impl Form {
             Form::Export if parse_queue_key(key).is_some() => return false,
             Form::Export => export_line(key, value, ttl),
             Form::State => {
-                return write!(lines, ",{}:{}", json(&text::name(key)), json(&text::name(value))).is_ok();
+                return write!(lines, ",{}:{}", json(&text::name(key)), json(&text::name(value)))
+                    .is_ok();
             }
         };
         writeln!(lines, "{line}").is_ok()
     }
 }
 
-/// Appends the line of a key without a lease to an export. Returns `false` if exports leave the key out.
-pub fn write_export_line(lines: &mut String, key: &[u8], value: &[u8], ttl: Option<Duration>) -> bool {
+/// Appends the line of a key without a lease to an export. Returns `false` if exports leave the key
+/// out.
+pub fn write_export_line(
+    lines: &mut String,
+    key: &[u8],
+    value: &[u8],
+    ttl: Option<Duration>,
+) -> bool {
     Form::Export.write(lines, key, value, ttl)
 }
 
 /// Returns the line of a key in an export.
 pub(super) fn export_line(key: &[u8], value: &[u8], ttl: Option<Duration>) -> String {
-    let seconds =
-        ttl.map(|left| format!(r#","seconds":{}"#, json(&(left.as_millis().max(10) as f64 / 1000.0))));
+    let seconds = ttl
+        .map(|left| format!(r#","seconds":{}"#, json(&(left.as_millis().max(10) as f64 / 1000.0))));
     format!("{{{},{}{}}}", field("key", key), field("value", value), seconds.unwrap_or_default())
 }
 
-/// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first format has marked escapes.
+/// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first
+/// format has marked escapes.
 fn field(name: &str, bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {
         Ok(text) if !text::has_escape(text) => format!(r#""{name}":{}"#, json(&text)),

@@ -2,7 +2,8 @@
 //!
 //! - a line, in which spaces separate the arguments, and a value is the rest;
 //! - the arguments of a process, each of which is one argument of the command;
-//! - a line with a JSON list of strings, `["set","--","a key","a value"]`, which can say all that those arguments can.
+//! - a line with a JSON list of strings, `["set","--","a key","a value"]`, which can say all that
+//!   those arguments can.
 
 mod lines;
 #[cfg(test)]
@@ -20,12 +21,16 @@ pub(super) use words::{read_list, read_words};
 pub(super) enum Origin {
     /// A person or a script. What can be meant in two ways is refused.
     User,
-    /// `ctl`, which has checked the command of its user already, and writes any bytes as `state` shows them.
+    /// `ctl`, which has checked the command of its user already, and writes any bytes as `state`
+    /// shows them.
     Ctl,
 }
 
 /// Returns the rows that a name and the flags right after it can stand for. There is at least one.
-fn rows_for<'w>(name: &[u8], rest: impl Iterator<Item = &'w [u8]>) -> Result<Vec<&'static Row>, Mistake> {
+fn rows_for<'w>(
+    name: &[u8],
+    rest: impl Iterator<Item = &'w [u8]>,
+) -> Result<Vec<&'static Row>, Mistake> {
     let named: Vec<&Row> = TABLE.iter().filter(|row| row.name().as_bytes() == name).collect();
     let Some(first) = named.first() else { return Err(no_command(name).into()) };
     let mut flags = rest.map_while(|word| named.iter().find_map(|row| row.flag(word)));
@@ -57,7 +62,9 @@ fn ends_like_redis_set(words: &[&[u8]]) -> bool {
     match words {
         [_, .., b"NX" | b"KEEPTTL"] => true,
         // By themselves, these are ordinary words.
-        [before @ .., b"GET" | b"XX"] => ends_like_redis_set(&before[before.len().saturating_sub(4)..]),
+        [before @ .., b"GET" | b"XX"] => {
+            ends_like_redis_set(&before[before.len().saturating_sub(4)..])
+        }
         [_, .., unit, time] => {
             matches!(*unit, b"EX" | b"PX" | b"EXAT" | b"PXAT" | b"ex" | b"px")
                 && !time.is_empty()
@@ -69,8 +76,8 @@ fn ends_like_redis_set(words: &[&[u8]]) -> bool {
 
 fn options_of_redis(row: &Row) -> Mistake {
     row.mistake(format!(
-        "the value ends with an option of Redis: `setex SECONDS K V` gives a TTL, and `cas K - V` sets only a new key; if it is text, \
-         put `--` after `{}`",
+        "the value ends with an option of Redis: `setex SECONDS K V` gives a TTL, and `cas K - V` \
+         sets only a new key; if it is text, put `--` after `{}`",
         row.name()
     ))
 }
@@ -87,10 +94,14 @@ fn option_name(word: &[u8]) -> String {
 fn unknown_option(row: &Row, word: &[u8]) -> Mistake {
     let (name, option) = (row.name(), option_name(word));
     let takes_text = row.parameters().any(|(kind, _)| kind.takes_any_bytes());
-    let as_text =
-        if takes_text { format!("; if it is text, put `--` after `{name}`") } else { String::new() };
+    let as_text = if takes_text {
+        format!("; if it is text, put `--` after `{name}`")
+    } else {
+        String::new()
+    };
     row.mistake(format!(
-        "`{name}` has no option {option} here, and those of `ctl` and `client` stand before the command{as_text}; {}",
+        "`{name}` has no option {option} here, and those of `ctl` and `client` stand before the \
+         command{as_text}; {}",
         row.wrong_form()
     ))
 }
@@ -106,15 +117,17 @@ fn check_options(given: &Arguments) -> Result<(), Mistake> {
         .map_or(Ok(()), |word| Err(unknown_option(given.row, word)))
 }
 
-/// Returns `help NAME` in place of a mistake, if the words after the name ask for it. The help succeeds, so a word that may be a part
-/// of a value does not count.
+/// Returns `help NAME` in place of a mistake, if the words after the name ask for it. The help
+/// succeeds, so a word that may be a part of a value does not count.
 fn or_help<'w>(
     name: &[u8],
     words: impl Iterator<Item = &'w [u8]>,
     read: Result<Arguments, Mistake>,
 ) -> Result<Arguments, Mistake> {
     read.or_else(|mistake| {
-        let Some(row) = TABLE.iter().find(|row| row.name().as_bytes() == name) else { return Err(mistake) };
+        let Some(row) = TABLE.iter().find(|row| row.name().as_bytes() == name) else {
+            return Err(mistake);
+        };
         let takes_value = row.parameters().any(|(kind, _)| kind == Kind::Value);
         let mut words =
             words.take_while(|word| *word != b"--").take(if takes_value { 1 } else { usize::MAX });

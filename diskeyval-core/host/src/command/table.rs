@@ -1,12 +1,13 @@
-//! All commands. A new one is a row here, and the function that [`Action::Run`] names. Its syntax, its help, its completion and the
-//! check of its caller follow from the row.
+//! All commands. A new one is a row here, and the function that [`Action::Run`] names. Its syntax,
+//! its help, its completion and the check of its caller follow from the row.
 
 use super::row::Access::{self, AnyReads, AnyWrites, OperatorReads, OperatorWrites};
 use super::row::Group::{self, Keys, Locks, Members, Moving, Node, Prefixes};
 use super::row::{Action, Row};
 use super::syntax::QUOTED;
 use super::{
-    CallerCommand, Command, ImportFlags, batch, for_callers, help, history, init, kinds, reports, undo, usage,
+    CallerCommand, Command, ImportFlags, batch, for_callers, help, history, init, kinds, reports,
+    undo, usage,
 };
 
 const fn row(
@@ -35,8 +36,8 @@ pub(super) static TABLE: &[Row] = &[
         Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })),
     row("getlocal K", Keys, AnyReads, "reads K as this node knows it, which may be stale", "value V | absent",
         Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys(),
-    // `set K < FILE` would not do: `set K $EMPTY` in a script would then store whatever is on standard
-    // input.
+    // `set K < FILE` would not do: `set K $EMPTY` in a script would then store whatever is on
+    // standard input.
     row("setfile K FILE", Keys, AnyWrites, "gives K the content of FILE (-: stdin)", "ok REVISION",
         Action::Caller(|given| CallerCommand::SetFile { key: given.bytes(0), file: given.file(1) })),
     row("delete K", Keys, AnyWrites, "removes K", "ok REVISION found | ok REVISION absent",

@@ -24,8 +24,8 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
     json_line(serde_json::Value::from(name(bytes)).to_string())
 }
 
-/// Escapes everything in one-line JSON that could break the line, move the cursor or reorder text. Such characters occur
-/// only in strings.
+/// Escapes everything in one-line JSON that could break the line, move the cursor or reorder text.
+/// Such characters occur only in strings.
 pub fn json_line(json: String) -> String {
     if json.bytes().all(|byte| matches!(byte, b' '..=b'~')) || !json.contains(needs_escape) {
         return json;

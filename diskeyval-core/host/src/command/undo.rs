@@ -1,6 +1,8 @@
-//! `undo`: writes earlier values again, from the history, or else from safety copies. It finishes even if its caller leaves.
+//! `undo`: writes earlier values again, from the history, or else from safety copies. It finishes
+//! even if its caller leaves.
 //!
-//! Each write expects its key as the plan has seen it, so a key that a program writes meanwhile stays.
+//! Each write expects its key as the plan has seen it, so a key that a program writes meanwhile
+//! stays.
 
 mod from_copies;
 mod from_history;
@@ -123,7 +125,9 @@ impl Undo<'_> {
         self.summary.revision = last.unwrap_or(self.summary.revision);
         for step in failed {
             // A repeated write finds what its first attempt has written.
-            if self.node.get_with(step.key.clone(), Read::Local)?.map(|found| found.value) != step.value {
+            if self.node.get_with(step.key.clone(), Read::Local)?.map(|found| found.value)
+                != step.value
+            {
                 self.fates.insert(step.key.clone(), Fate::WrittenSince);
             }
         }
@@ -131,16 +135,29 @@ impl Undo<'_> {
     }
 }
 
-pub(super) fn undo(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
-    let (prefix, after, until) = (given.bytes(0), given.number(1).unwrap_or_default(), given.number(2));
+pub(super) fn undo(
+    node: &dyn Operate,
+    given: &Arguments,
+    _: Awaited<'_>,
+) -> Result<Response, Error> {
+    let (prefix, after, until) =
+        (given.bytes(0), given.number(1).unwrap_or_default(), given.number(2));
     let mut steps = Steps::new(node, &|| true);
     let view = steps.repeat(|| node.view_with(Read::Linearizable))?;
     let revision = view.revision();
     if !(after..=revision).contains(&until.unwrap_or(revision)) {
-        return Ok(format!("refused: REVISION comes before UNTIL, and this cluster is at revision {revision}: check the numbers").into());
+        return Ok(format!(
+            "refused: REVISION comes before UNTIL, and this cluster is at revision {revision}: \
+             check the numbers"
+        )
+        .into());
     }
-    let summary =
-        Summary { dry_run: given.has("--dry-run"), revision, from_copy: false, earlier_revision: None };
+    let summary = Summary {
+        dry_run: given.has("--dry-run"),
+        revision,
+        from_copy: false,
+        earlier_revision: None,
+    };
     let mut undo = Undo {
         node,
         status: node.status()?,
@@ -179,7 +196,10 @@ pub(super) fn undo(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Res
             write_list(
                 f,
                 ["[", "]"],
-                fates.iter().filter(|(_, its)| **its == fate).map(|(key, _)| json(&text::name(key))),
+                fates
+                    .iter()
+                    .filter(|(_, its)| **its == fate)
+                    .map(|(key, _)| json(&text::name(key))),
             )?;
         }
         f.write_str("}")

@@ -1,4 +1,5 @@
-//! `usage`: which prefixes take the quota. It walks a view on the thread of its caller, in constant memory, so the node never waits.
+//! `usage`: which prefixes take the quota. It walks a view on the thread of its caller, in constant
+//! memory, so the node never waits.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -12,7 +13,8 @@ use super::{Arguments, Awaited, Operate, Response, operate, text};
 /// How many segments are shown.
 const SHOWN: usize = 30;
 
-/// A segment ends after one of the first bytes. In a key without any of them, it ends after one of the second.
+/// A segment ends after one of the first bytes. In a key without any of them, it ends after one of
+/// the second.
 const SEPARATORS: [&[u8]; 2] = [b"/:", b"-_.|#"];
 
 /// The keys that share a segment.
@@ -23,7 +25,11 @@ struct Segment {
     prefix: Reverse<Vec<u8>>,
 }
 
-pub(super) fn usage(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
+pub(super) fn usage(
+    node: &dyn Operate,
+    given: &Arguments,
+    _: Awaited<'_>,
+) -> Result<Response, Error> {
     Ok(operate::json(&of(&node.view()?, &given.bytes(0))).into())
 }
 
@@ -35,7 +41,8 @@ fn of(view: &View, prefix: &[u8]) -> Value {
             largest.pop();
         }
     };
-    // For each set of separators, and for keys without any. Within each, the keys of a segment follow each other.
+    // For each set of separators, and for keys without any. Within each, the keys of a segment
+    // follow each other.
     let mut open = <[Segment; 3]>::default();
     let mut buffer = Vec::new();
     for (key, found) in view.pairs(&KeyRange::prefix(prefix)) {
@@ -43,7 +50,10 @@ fn of(view: &View, prefix: &[u8]) -> Value {
         // As in etcd, keys may begin with a separator.
         let start = (prefix.len() + 1).min(key.len());
         let end = |set: usize| {
-            Some((set, start + key[start..].iter().position(|byte| SEPARATORS[set].contains(byte))? + 1))
+            Some((
+                set,
+                start + key[start..].iter().position(|byte| SEPARATORS[set].contains(byte))? + 1,
+            ))
         };
         let (set, end) = end(0).or_else(|| end(1)).unwrap_or((2, key.len()));
         if open[set].prefix.0 != key[..end] {
@@ -58,8 +68,9 @@ fn of(view: &View, prefix: &[u8]) -> Value {
     }
     open.into_iter().for_each(rank);
     let row = |Reverse(one): Reverse<Segment>| {
-        (one.keys > 0)
-            .then(|| json!({"prefix": text::name(&one.prefix.0), "keys": one.keys, "bytes": one.bytes}))
+        (one.keys > 0).then(
+            || json!({"prefix": text::name(&one.prefix.0), "keys": one.keys, "bytes": one.bytes}),
+        )
     };
     json!({"keys": keys, "bytes": bytes, "segments": largest.into_sorted_vec().into_iter().filter_map(row).collect::<Value>()})
 }
@@ -72,24 +83,30 @@ mod tests {
     use super::*;
 
     fn segments(keys: impl IntoIterator<Item = String>, prefix: &str) -> Vec<String> {
-        let pairs = keys.into_iter().map(|key| (key.into(), Versioned { value: "".into(), revision: 1 }));
-        let usage =
-            of(&view_of(pairs.collect::<std::collections::BTreeMap<_, _>>(), 1.into()), prefix.as_bytes());
+        let pairs =
+            keys.into_iter().map(|key| (key.into(), Versioned { value: "".into(), revision: 1 }));
+        let usage = of(
+            &view_of(pairs.collect::<std::collections::BTreeMap<_, _>>(), 1.into()),
+            prefix.as_bytes(),
+        );
         let rows = usage["segments"].as_array().expect("a list").iter();
-        rows.map(|row| format!("{} {}", row["prefix"].as_str().expect("a text"), row["keys"])).collect()
+        rows.map(|row| format!("{} {}", row["prefix"].as_str().expect("a text"), row["keys"]))
+            .collect()
     }
 
     #[test]
     fn keys_are_grouped_by_their_next_segment() {
-        let keys = ["", "/etc/a", "/etc/b", "a-1", "a-1/x", "a-2", "a-3", "b:c:1", "b:c:2", "b:d", "b:e"]
-            .map(String::from);
+        let keys =
+            ["", "/etc/a", "/etc/b", "a-1", "a-1/x", "a-2", "a-3", "b:c:1", "b:c:2", "b:d", "b:e"]
+                .map(String::from);
         assert_eq!(segments(keys.clone(), ""), ["b: 4", "a- 3", "/etc/ 2", "a-1/ 1", " 1"]);
         assert_eq!(segments(keys, "b:"), ["b:c: 2", "b:d 1", "b:e 1"]);
     }
 
     #[test]
     fn the_largest_segment_is_found_among_many() {
-        let found = segments((0..1000).map(|number| format!("{number}/a")).chain(["500/b".into()]), "");
+        let found =
+            segments((0..1000).map(|number| format!("{number}/a")).chain(["500/b".into()]), "");
         assert_eq!((found.len(), &found[0][..]), (SHOWN, "500/ 2"));
     }
 }

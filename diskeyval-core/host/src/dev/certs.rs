@@ -1,7 +1,7 @@
 //! Certificates for a cluster, issued by a CA of your own without openssl.
 //!
-//! The holder of the CA's key can impersonate any node. Only issuing certificates needs this key: keep it
-//! away from the machines of the nodes.
+//! The holder of the CA's key can impersonate any node. Only issuing certificates needs this key:
+//! keep it away from the machines of the nodes.
 //!
 //! ```no_run
 //! use std::path::Path;
@@ -25,8 +25,9 @@ use diskeyval_proto::NodeId;
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::pem;
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, DnValue, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType, date_time_ymd,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, DnValue,
+    ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose,
+    PKCS_ECDSA_P256_SHA256, SanType, date_time_ymd,
 };
 use rustls::pki_types::{CertificateDer, DnsName};
 use x509_cert::Certificate;
@@ -39,14 +40,16 @@ pub use self::files::{Files, Written, write_new};
 pub use self::files::{write_for_hosts, write_from_secret};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// Certificates are valid from this long ago, so that machines with a slow clock accept them at once.
+/// Certificates are valid from this long ago, so that machines with a slow clock accept them at
+/// once.
 const SKEW: Duration = DAY;
 const CA_VALIDITY: Duration = DAY.saturating_mul(3650);
 const LEAF_VALIDITY: Duration = DAY.saturating_mul(730);
 /// X.509 has room for 64 characters.
 const MAX_CA_NAME: usize = 64;
 
-/// A certificate authority (CA), which issues the certificates of a cluster. New keys are ECDSA P-256.
+/// A certificate authority (CA), which issues the certificates of a cluster. New keys are ECDSA
+/// P-256.
 #[doc(alias = "CA")]
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
@@ -60,7 +63,9 @@ pub struct Authority {
 
 impl fmt::Debug for Authority {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Authority").field("subject", &self.subject.to_string()).finish_non_exhaustive()
+        f.debug_struct("Authority")
+            .field("subject", &self.subject.to_string())
+            .finish_non_exhaustive()
     }
 }
 
@@ -81,12 +86,13 @@ impl fmt::Debug for Issued {
 }
 
 impl Authority {
-    /// Creates a CA with a new key, valid for ten years. Its subject is `name` and the end of its public key,
-    /// so that two CAs never have the same one. If that is too long, the end of `name` is left out.
+    /// Creates a CA with a new key, valid for ten years. Its subject is `name` and the end of its
+    /// public key, so that two CAs never have the same one. If that is too long, the end of `name`
+    /// is left out.
     ///
     /// # Errors
-    /// The name is empty or longer than 64 characters, the machine has no random numbers, or its clock is
-    /// wrong.
+    /// The name is empty or longer than 64 characters, the machine has no random numbers, or its
+    /// clock is wrong.
     pub fn new(name: &str) -> Result<Authority, CertsError> {
         if name.trim().is_empty() || name.chars().count() > MAX_CA_NAME {
             return Err(CertsError::BadName { of: "a CA", given: name.chars().take(80).collect() });
@@ -106,8 +112,8 @@ impl Authority {
     /// Loads an existing CA from its certificate and its key (PKCS#8), each as PEM text.
     ///
     /// # Errors
-    /// [`CertsError::BadAuthority`]: one of the two cannot be read, they do not belong together, or the certificate is
-    /// not that of a CA or has expired.
+    /// [`CertsError::BadAuthority`]: one of the two cannot be read, they do not belong together, or
+    /// the certificate is not that of a CA or has expired.
     pub fn from_pem(cert: &str, key: &str) -> Result<Authority, CertsError> {
         let certificates = pem::certificates(cert).map_err(|why| bad_authority("cert", why))?;
         let key = pem::private_key(key).map_err(|why| bad_authority("key", why))?;
@@ -118,7 +124,11 @@ impl Authority {
         Authority::from_parts(certificate, cert.to_owned(), key)
     }
 
-    fn from_parts(der: &CertificateDer<'_>, cert_pem: String, key: KeyPair) -> Result<Authority, CertsError> {
+    fn from_parts(
+        der: &CertificateDer<'_>,
+        cert_pem: String,
+        key: KeyPair,
+    ) -> Result<Authority, CertsError> {
         let unreadable = |_| bad_authority("cert", "it cannot be understood".to_owned());
         let certificate = Certificate::from_der(der).map_err(unreadable)?;
         let certificate = certificate.tbs_certificate();
@@ -128,12 +138,15 @@ impl Authority {
         }
         let public = certificate.subject_public_key_info().subject_public_key.raw_bytes();
         if public != key.public_key_raw() {
-            return Err(bad_authority("key", "it does not belong to the CA's certificate".to_owned()));
+            return Err(bad_authority(
+                "key",
+                "it does not belong to the CA's certificate".to_owned(),
+            ));
         }
         let not_after = certificate.validity().not_after.to_unix_duration();
         if not_after <= now()? {
-            let why = "it has expired: make a new CA, and give every node the old and the new one as `ca` \
-             while certificates are replaced";
+            let why = "it has expired: make a new CA, and give every node the old and the new one \
+                       as `ca` while certificates are replaced";
             return Err(bad_authority("cert", why.to_owned()));
         }
         let key_id = certificate.get_extension::<SubjectKeyIdentifier>().map_err(unreadable)?;
@@ -162,32 +175,39 @@ impl Authority {
         self.issuer.key().serialize_pem()
     }
 
-    /// Issues a certificate with a new key for a node. It is valid for two years, but no longer than the CA,
-    /// and from one day ago, because clocks differ. Both ends of a connection can use it.
+    /// Issues a certificate with a new key for a node. It is valid for two years, but no longer
+    /// than the CA, and from one day ago, because clocks differ. Both ends of a connection can use
+    /// it.
     ///
-    /// The URI `spiffe://diskeyval/<id>` identifies the node. For other programs, the certificate also has
-    /// the id as its CN, and as a DNS name if possible.
+    /// The URI `spiffe://diskeyval/<id>` identifies the node. For other programs, the certificate
+    /// also has the id as its CN, and as a DNS name if possible.
     ///
     /// # Errors
-    /// The machine has no random numbers, or its clock is wrong; or the subject of a CA that was made
-    /// elsewhere has an unsupported form.
+    /// The machine has no random numbers, or its clock is wrong; or the subject of a CA that was
+    /// made elsewhere has an unsupported form.
     pub fn issue_node(&self, id: &NodeId) -> Result<Issued, CertsError> {
         self.issue_node_for_hosts(id, &[])
     }
 
-    /// Works like [`issue_node`](Authority::issue_node), and adds DNS names or IP addresses. Redis clients
-    /// compare those with the host that they connect to; nodes do not.
+    /// Works like [`issue_node`](Authority::issue_node), and adds DNS names or IP addresses. Redis
+    /// clients compare those with the host that they connect to; nodes do not.
     ///
     /// # Errors
     /// [`CertsError::BadHost`]; otherwise as [`issue_node`](Authority::issue_node).
-    pub fn issue_node_for_hosts(&self, id: &NodeId, hosts: &[String]) -> Result<Issued, CertsError> {
+    pub fn issue_node_for_hosts(
+        &self,
+        id: &NodeId,
+        hosts: &[String],
+    ) -> Result<Issued, CertsError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = DistinguishedName::new();
         params.distinguished_name.push(DnType::OrganizationName, "diskeyval");
         params.distinguished_name.push(DnType::CommonName, id.as_str());
         params.subject_alt_names = vec![uri(&Identity::Node(id.clone()))?];
         if !id.as_str().ends_with('.') && DnsName::try_from(id.as_str()).is_ok() {
-            params.subject_alt_names.push(SanType::DnsName(id.as_str().try_into().map_err(crypto)?));
+            params
+                .subject_alt_names
+                .push(SanType::DnsName(id.as_str().try_into().map_err(crypto)?));
         }
         for host in hosts {
             params.subject_alt_names.push(host_name(host)?);
@@ -198,8 +218,8 @@ impl Authority {
     }
 
     /// Issues a certificate with a new key for a client that is not a node. Only the URI
-    /// `spiffe://diskeyval/client/<name>` identifies the client: there is no CN that could be taken for that
-    /// of a node.
+    /// `spiffe://diskeyval/client/<name>` identifies the client: there is no CN that could be taken
+    /// for that of a node.
     ///
     /// # Errors
     /// [`CertsError::BadName`] if the name is not 1 to 63 of `A-Z a-z 0-9 _ . -`; otherwise as
@@ -220,12 +240,16 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.use_authority_key_identifier_extension = self.has_key_id;
         let now = now()?;
-        set_validity(&mut params, now.saturating_sub(SKEW), self.not_after.min(now + LEAF_VALIDITY));
+        set_validity(
+            &mut params,
+            now.saturating_sub(SKEW),
+            self.not_after.min(now + LEAF_VALIDITY),
+        );
         let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(crypto)?;
         // Chains are built by the name of the issuer, which must match byte for byte.
-        let issued =
-            Certificate::from_der(certificate.der()).map_err(|error| crypto_text(error.to_string()))?;
+        let issued = Certificate::from_der(certificate.der())
+            .map_err(|error| crypto_text(error.to_string()))?;
         if *issued.tbs_certificate().issuer() != self.subject {
             return Err(unsupported_subject());
         }
@@ -244,7 +268,9 @@ fn copy_subject(name: &Name) -> Result<DistinguishedName, CertsError> {
             Tag::PrintableString => {
                 DnValue::PrintableString(text.try_into().map_err(|_| unsupported_subject())?)
             }
-            Tag::Ia5String => DnValue::Ia5String(text.try_into().map_err(|_| unsupported_subject())?),
+            Tag::Ia5String => {
+                DnValue::Ia5String(text.try_into().map_err(|_| unsupported_subject())?)
+            }
             _ => return Err(unsupported_subject()),
         };
         copy.push(DnType::from_oid(&kind), value);
@@ -253,14 +279,16 @@ fn copy_subject(name: &Name) -> Result<DistinguishedName, CertsError> {
 }
 
 fn unsupported_subject() -> CertsError {
-    let why = "its name is of a form that cannot be repeated in what it issues: issue with the program that \
-               made it, or make a new CA";
+    let why = "its name is of a form that cannot be repeated in what it issues: issue with the \
+               program that made it, or make a new CA";
     bad_authority("cert", why.to_owned())
 }
 
 fn client(name: &str) -> Result<Identity, CertsError> {
-    Identity::client(name)
-        .ok_or_else(|| CertsError::BadName { of: "a client", given: name.chars().take(80).collect() })
+    Identity::client(name).ok_or_else(|| CertsError::BadName {
+        of: "a client",
+        given: name.chars().take(80).collect(),
+    })
 }
 
 fn host_name(host: &str) -> Result<SanType, CertsError> {
@@ -278,8 +306,8 @@ fn uri(identity: &Identity) -> Result<SanType, CertsError> {
     Ok(SanType::URI(identity.uri().try_into().map_err(crypto)?))
 }
 
-/// Returns a name that no other CA has. With equal names, a certificate of the other CA would be reported as
-/// a forgery instead of as unknown.
+/// Returns a name that no other CA has. With equal names, a certificate of the other CA would be
+/// reported as a forgery instead of as unknown.
 fn unique_name(name: &str, key: &KeyPair) -> String {
     let tail = hex::encode(Vec::from_iter(key.public_key_raw().iter().rev().take(4).copied()));
     let name: String = name.chars().take(MAX_CA_NAME - 1 - tail.len()).collect();
@@ -402,27 +430,32 @@ impl fmt::Display for CertsError {
             CertsError::BadAuthority { part, why } => write!(f, "the {part} of the CA: {why}"),
             CertsError::HalfAuthority { found, missing } => write!(
                 f,
-                "{} is there, but {} is not: put the missing file there, or use a directory without either",
+                "{} is there, but {} is not: put the missing file there, or use a directory \
+                 without either",
                 found.display(),
                 missing.display()
             ),
             CertsError::Exists { path } => write!(
                 f,
-                "{} is there, and nothing is overwritten: move it away if a new one is wanted, or use \
-                 another directory",
+                "{} is there, and nothing is overwritten: move it away if a new one is wanted, or \
+                 use another directory",
                 path.display()
             ),
             CertsError::Collision { path, first, second } => write!(
                 f,
-                "{first} and {second} would both be written to {}: give each name once, and issue these two \
-                 into different directories",
+                "{first} and {second} would both be written to {}: give each name once, and issue \
+                 these two into different directories",
                 path.display()
             ),
-            CertsError::Io { what, path, error } => write!(f, "cannot {what} {}: {error}", path.display()),
+            CertsError::Io { what, path, error } => {
+                write!(f, "cannot {what} {}: {error}", path.display())
+            }
             CertsError::Clock => {
                 f.write_str("the clock of this machine is before 1970 or after 9500: set it right")
             }
-            CertsError::Crypto { why } => write!(f, "the cryptography of this machine fails: {why}"),
+            CertsError::Crypto { why } => {
+                write!(f, "the cryptography of this machine fails: {why}")
+            }
         }
     }
 }

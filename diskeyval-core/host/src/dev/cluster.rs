@@ -16,8 +16,9 @@ use crate::error::StartError;
 /// The name of the client of a development cluster.
 const CLIENT: &str = "dev";
 
-/// Returns listeners and configurations for `n` nodes that know each other, named `node-1`, `node-2` and so
-/// on. `adjust` changes each configuration. The authority that has signed the certificates is discarded.
+/// Returns listeners and configurations for `n` nodes that know each other, named `node-1`,
+/// `node-2` and so on. `adjust` changes each configuration. The authority that has signed the
+/// certificates is discarded.
 ///
 /// # Errors
 /// Why the cluster cannot be prepared.
@@ -33,7 +34,8 @@ pub fn dev_cluster(
 pub struct DevCluster {
     /// As [`dev_cluster`] returns them.
     pub nodes: Vec<(TcpListener, Config)>,
-    /// The configuration of a client that may read and write, unless `adjust` has removed that right.
+    /// The configuration of a client that may read and write, unless `adjust` has removed that
+    /// right.
     pub client: ClientConfig,
 }
 
@@ -42,16 +44,22 @@ impl DevCluster {
     ///
     /// # Errors
     /// Why the cluster cannot be prepared.
-    pub fn prepare(n: usize, adjust: impl Fn(Config) -> Config) -> Result<DevCluster, ClusterError> {
+    pub fn prepare(
+        n: usize,
+        adjust: impl Fn(Config) -> Config,
+    ) -> Result<DevCluster, ClusterError> {
         if n == 0 {
             return Err(ClusterError::NoNodes);
         }
         let authority = Authority::new("diskeyval dev")?;
         // All ports must be known before the first node starts, so the listeners come first.
-        let listeners: Vec<_> =
-            (0..n).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<io::Result<_>>()?;
-        let ports: Vec<_> =
-            listeners.iter().map(|l| l.local_addr().map(|a| a.port())).collect::<io::Result<_>>()?;
+        let listeners: Vec<_> = (0..n)
+            .map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
+            .collect::<io::Result<_>>()?;
+        let ports: Vec<_> = listeners
+            .iter()
+            .map(|l| l.local_addr().map(|a| a.port()))
+            .collect::<io::Result<_>>()?;
         let config = |own: usize| {
             let mut config = Config::new(&name(own))?
                 .bootstrap()
@@ -61,9 +69,14 @@ impl DevCluster {
                 config = config.peer(&name(other), "127.0.0.1", *port)?;
             }
             let issued = authority.issue_node(&config.node_id)?;
-            Ok::<_, ClusterError>(adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem())))
+            Ok::<_, ClusterError>(adjust(config.tls(
+                &issued.cert_pem,
+                &issued.key_pem,
+                authority.cert_pem(),
+            )))
         };
-        let nodes = listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?)));
+        let nodes =
+            listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?)));
         let nodes: Vec<_> = nodes.collect::<Result<_, ClusterError>>()?;
         let issued = authority.issue_client(CLIENT)?;
         let mut client =
@@ -79,7 +92,11 @@ impl DevCluster {
 ///
 /// # Errors
 /// No node leads in time, or all have stopped.
-pub async fn leader_among<N>(nodes: &[N], handle: fn(&N) -> &Handle, timeout: Duration) -> Result<&N, Error> {
+pub async fn leader_among<N>(
+    nodes: &[N],
+    handle: fn(&N) -> &Handle,
+    timeout: Duration,
+) -> Result<&N, Error> {
     let mut left = timeout;
     loop {
         let find = |holds: fn(&NodeState) -> bool| {
@@ -92,7 +109,9 @@ pub async fn leader_among<N>(nodes: &[N], handle: fn(&N) -> &Handle, timeout: Du
         let began = asked.now();
         let known = asked.wait_leader(left).await?;
         if left.is_zero() {
-            return Err(Refusal::NoQuorum { why: format!("{known} does not lead (any more)") }.into());
+            return Err(
+                Refusal::NoQuorum { why: format!("{known} does not lead (any more)") }.into()
+            );
         }
         // The leader may not have published its role yet, or may have stopped already.
         asked.sleep(Duration::from_millis(1)).await;
@@ -124,7 +143,9 @@ impl fmt::Display for ClusterError {
             ClusterError::Certs(error) => write!(f, "cannot make certificates: {error}"),
             ClusterError::Io(error) => write!(f, "cannot listen on loopback: {error}"),
             ClusterError::Start(error) => error.fmt(f),
-            ClusterError::NoNodes => f.write_str("a cluster has one node at the least, and 0 were asked for"),
+            ClusterError::NoNodes => {
+                f.write_str("a cluster has one node at the least, and 0 were asked for")
+            }
         }
     }
 }

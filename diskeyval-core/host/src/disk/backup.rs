@@ -51,7 +51,9 @@ impl fmt::Display for BackupError {
                     io::ErrorKind::AlreadyExists => {
                         return write!(f, "{path} exists already: choose another name");
                     }
-                    io::ErrorKind::PermissionDenied => "let this user use the file, or choose another one",
+                    io::ErrorKind::PermissionDenied => {
+                        "let this user use the file, or choose another one"
+                    }
                     io::ErrorKind::StorageFull
                     | io::ErrorKind::QuotaExceeded
                     | io::ErrorKind::FileTooLarge => "make room there",
@@ -59,11 +61,13 @@ impl fmt::Display for BackupError {
                 };
                 write!(f, "{path}: {source}; {remedy}")
             }
-            BackupError::Damaged { path, source: BadBackup { at, why } } if why == BYTES_FOLLOW_BACKUP => {
+            BackupError::Damaged { path, source: BadBackup { at, why } }
+                if why == BYTES_FOLLOW_BACKUP =>
+            {
                 write!(
                     f,
-                    "{}: {why}, perhaps a message from stderr; the backup is the first {at} bytes, so copy \
-                     them with `head -c {at}`",
+                    "{}: {why}, perhaps a message from stderr; the backup is the first {at} \
+                     bytes, so copy them with `head -c {at}`",
                     path.display()
                 )
             }
@@ -103,8 +107,8 @@ impl From<StartError> for BackupError {
     }
 }
 
-/// Writes a backup to a new file, and returns its revision when the file is durable. Only its owner can read
-/// the file. One that exists is not overwritten.
+/// Writes a backup to a new file, and returns its revision when the file is durable. Only its owner
+/// can read the file. One that exists is not overwritten.
 ///
 /// # Errors
 /// The file exists or cannot be written. Nothing of it is left then.
@@ -114,8 +118,8 @@ pub fn save_backup(backup: BackupStream, path: impl AsRef<Path>) -> Result<u64, 
     Ok(revision)
 }
 
-/// Writes the chunks of a backup to a new file, as [`save_backup`] does. The file gets its name when it is
-/// complete.
+/// Writes the chunks of a backup to a new file, as [`save_backup`] does. The file gets its name
+/// when it is complete.
 ///
 /// # Errors
 /// As [`save_backup`], and the first one among the chunks.
@@ -129,8 +133,10 @@ pub fn save_chunks<E: From<BackupError>>(
     if fs::symlink_metadata(path).is_ok() {
         return Err(failed(io::ErrorKind::AlreadyExists.into()));
     }
-    let directory =
-        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = path
+        .parent()
+        .filter(|directory| !directory.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
     let mut write = |mut file: &File| {
         chunks.try_for_each(|chunk| file.write_all(&chunk?).map_err(failed))?;
         file.sync_all().map_err(failed)
@@ -139,11 +145,13 @@ pub fn save_chunks<E: From<BackupError>>(
     if let Some((file, link)) = unnamed_file(directory) {
         use rustix::fs::{AtFlags, CWD, linkat};
         write(&file)?;
-        linkat(CWD, link, CWD, path, AtFlags::SYMLINK_FOLLOW).map_err(|error| failed(error.into()))?;
+        linkat(CWD, link, CWD, path, AtFlags::SYMLINK_FOLLOW)
+            .map_err(|error| failed(error.into()))?;
         return sync(directory).map_err(failed);
     }
     // A kill leaves this file. With the same extension, whatever prunes old backups removes it.
-    let extension = path.extension().map(|extension| format!(".{}", extension.display())).unwrap_or_default();
+    let extension =
+        path.extension().map(|extension| format!(".{}", extension.display())).unwrap_or_default();
     let file = tempfile::Builder::new()
         .prefix(".incomplete-")
         .suffix(&extension)
@@ -154,15 +162,19 @@ pub fn save_chunks<E: From<BackupError>>(
     sync(directory).map_err(failed)
 }
 
-/// Creates a file that vanishes with this process, and returns the path by which it can be given a name. Not
-/// every file system can.
+/// Creates a file that vanishes with this process, and returns the path by which it can be given a
+/// name. Not every file system can.
 #[cfg(target_os = "linux")]
 fn unnamed_file(directory: &Path) -> Option<(File, PathBuf)> {
     use rustix::fd::AsRawFd;
     use rustix::fs::{Mode, OFlags, open};
 
-    let file =
-        open(directory, OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR).ok()?;
+    let file = open(
+        directory,
+        OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC,
+        Mode::RUSR | Mode::WUSR,
+    )
+    .ok()?;
     let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
     link.exists().then(|| (file.into(), link))
 }
@@ -171,7 +183,12 @@ fn unnamed_file(directory: &Path) -> Option<(File, PathBuf)> {
 fn sync(directory: &Path) -> io::Result<()> {
     #[cfg(unix)]
     match File::open(directory)?.sync_all() {
-        Err(error) if !matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => {
+        Err(error)
+            if !matches!(
+                error.kind(),
+                io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported
+            ) =>
+        {
             return Err(error);
         }
         Ok(()) | Err(_) => {}
@@ -184,11 +201,13 @@ fn sync(directory: &Path) -> io::Result<()> {
 /// Reads and verifies a backup.
 ///
 /// # Errors
-/// The file cannot be read, or is not a whole backup. The error names the first byte that cannot be used.
+/// The file cannot be read, or is not a whole backup. The error names the first byte that cannot be
+/// used.
 pub fn read_backup(path: impl AsRef<Path>) -> Result<Backup, BackupError> {
     let path = path.as_ref();
     read_backup_from(
-        File::open(path).map_err(|source| BackupError::File { path: path.to_path_buf(), source })?,
+        File::open(path)
+            .map_err(|source| BackupError::File { path: path.to_path_buf(), source })?,
         path,
     )
 }
@@ -222,9 +241,8 @@ fn read_chunks(
     loop {
         match file.read(&mut buffer) {
             Ok(0) => return Ok(()),
-            Ok(read) => {
-                take(&buffer[..read]).map_err(|source| BackupError::Damaged { path: path(), source })?
-            }
+            Ok(read) => take(&buffer[..read])
+                .map_err(|source| BackupError::Damaged { path: path(), source })?,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(source) => return Err(BackupError::File { path: path(), source }),
         }
@@ -243,10 +261,11 @@ mod tests {
         let damaged = BackupError::Damaged { path: path.clone(), source };
         assert_eq!(
             format!("{damaged}"),
-            "backup.dkv: the backup cannot be used from byte 7 on: the rest is missing; use another copy or \
-             an older backup"
+            "backup.dkv: the backup cannot be used from byte 7 on: the rest is missing; use \
+             another copy or an older backup"
         );
-        let full = BackupError::File { path: path.clone(), source: io::ErrorKind::StorageFull.into() };
+        let full =
+            BackupError::File { path: path.clone(), source: io::ErrorKind::StorageFull.into() };
         assert_eq!(format!("{full}"), "backup.dkv: no storage space; make room there");
         assert!(format!("{}", BackupError::NotEmpty { path }).contains("new directory"));
     }

@@ -2,8 +2,8 @@
 //!
 //! They use this open directory, and not its path, which may lead to another directory by now.
 //!
-//! A node goes on in the directory that it has locked. If it halted instead, empty disks that are mounted
-//! over all replicas would make their restart find no data.
+//! A node goes on in the directory that it has locked. If it halted instead, empty disks that are
+//! mounted over all replicas would make their restart find no data.
 
 use std::sync::Mutex;
 
@@ -33,7 +33,11 @@ pub(super) enum Location {
 
 impl DataDirectory {
     pub(super) fn new(files: OpenDirectory) -> DataDirectory {
-        DataDirectory { files, volume: VolumeGauge::default(), location: Mutex::new(Location::AtItsPath) }
+        DataDirectory {
+            files,
+            volume: VolumeGauge::default(),
+            location: Mutex::new(Location::AtItsPath),
+        }
     }
 
     /// Notes the result of a check, and warns of a new problem.
@@ -53,15 +57,15 @@ impl DataDirectory {
         match *lock(&self.location) {
             Location::AtItsPath => None,
             Location::Displaced => Some(format!(
-                "the path {path} no longer leads to the directory that this node has locked, as after a late \
-                 mount. The node goes on in its directory, but a restart would use the path: see the runbook \
-                 \"A volume was mounted late\" before you restart a node"
+                "the path {path} no longer leads to the directory that this node has locked, as \
+                 after a late mount. The node goes on in its directory, but a restart would use \
+                 the path: see the runbook \"A volume was mounted late\" before you restart a node"
             )),
             Location::Removed => Some(format!(
-                "the directory {path} was removed: create it again, writable for this node, which then \
-                 writes its files back. If a directory with other data has that path now, move it away \
-                 first. Until then, a stop loses the data of this node, and the disk counts as full once the \
-                 node needs a new file"
+                "the directory {path} was removed: create it again, writable for this node, which \
+                 then writes its files back. If a directory with other data has that path now, \
+                 move it away first. Until then, a stop loses the data of this node, and the disk \
+                 counts as full once the node needs a new file"
             )),
         }
     }

@@ -1,5 +1,5 @@
-//! Closes removed files, which releases their blocks. For a large file, that takes as long as dozens of
-//! flushes, so it is done on a thread of its own.
+//! Closes removed files, which releases their blocks. For a large file, that takes as long as
+//! dozens of flushes, so it is done on a thread of its own.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -49,8 +49,8 @@ impl DeferredClose {
     }
 }
 
-/// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes dozens of
-/// files, and the node needs the processor as well.
+/// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes
+/// dozens of files, and the node needs the processor as well.
 fn close_all(files: &Receiver<Queued>) {
     let clock = Clock::new();
     for file in files {

@@ -1,4 +1,5 @@
-//! The subdirectory with the safety copies of deleted keys. The files of the node have precedence over them.
+//! The subdirectory with the safety copies of deleted keys. The files of the node have precedence
+//! over them.
 
 use std::fs::File;
 use std::io;
@@ -63,7 +64,10 @@ impl SafetyCopies {
     }
 
     fn file(&self, name: &str) -> CopyFile {
-        CopyFile { directory: self.0.clone(), name: format!("{NAME}{}{name}", std::path::MAIN_SEPARATOR) }
+        CopyFile {
+            directory: self.0.clone(),
+            name: format!("{NAME}{}{name}", std::path::MAIN_SEPARATOR),
+        }
     }
 
     /// Names a new copy. The names sort by revision.
@@ -73,7 +77,8 @@ impl SafetyCopies {
 
     /// Returns the copies, the newest first.
     pub(crate) fn list(&self) -> Vec<CopyFile> {
-        let mut names = self.0.files.subdirectory(NAME).and_then(|copies| copies.names()).unwrap_or_default();
+        let mut names =
+            self.0.files.subdirectory(NAME).and_then(|copies| copies.names()).unwrap_or_default();
         names.retain(|name| {
             name.ends_with(".jsonl") && name.bytes().take_while(u8::is_ascii_digit).count() == 20
         });
@@ -81,8 +86,8 @@ impl SafetyCopies {
         names.iter().rev().map(|name| self.file(name)).collect()
     }
 
-    /// Removes the copies that are a day old, and those whose newer ones exceed a size or a number. Returns
-    /// the size of the others.
+    /// Removes the copies that are a day old, and those whose newer ones exceed a size or a number.
+    /// Returns the size of the others.
     ///
     /// So no copy is removed early while an older one stays, which would restore older values.
     pub(crate) fn prune(&self, max_bytes: u64) -> u64 {
@@ -134,18 +139,22 @@ mod tests {
     fn old_copies_go_first_and_other_files_stay() {
         let dir = tempfile::tempdir().expect("a directory");
         let deleted = Directory::open(dir.path().to_str().expect("text")).expect("free").deleted();
-        let paths = [(10, 1, 100), (9, 2, 100), (8, 23, 1), (7, 25, 1)].map(|(revision, hours, size)| {
-            let copy = deleted.new_file(revision);
-            let file = copy.create().expect("a file");
-            let written = UNIX_EPOCH + since_1970() - Duration::from_secs(hours * 3600);
-            file.set_len(size).and_then(|()| file.set_modified(written)).expect("a time");
-            copy.path()
-        });
+        let paths =
+            [(10, 1, 100), (9, 2, 100), (8, 23, 1), (7, 25, 1)].map(|(revision, hours, size)| {
+                let copy = deleted.new_file(revision);
+                let file = copy.create().expect("a file");
+                let written = UNIX_EPOCH + since_1970() - Duration::from_secs(hours * 3600);
+                file.set_len(size).and_then(|()| file.set_modified(written)).expect("a time");
+                copy.path()
+            });
         let mine = deleted.path().join("mine.jsonl");
         fs::write(&mine, "").expect("a file");
         for (max_bytes, bytes, count) in [(200, 201, 3), (100, 200, 2), (0, 100, 1)] {
             assert_eq!(deleted.prune(max_bytes), bytes);
-            assert_eq!(deleted.list().iter().map(CopyFile::path).collect::<Vec<_>>(), paths[..count]);
+            assert_eq!(
+                deleted.list().iter().map(CopyFile::path).collect::<Vec<_>>(),
+                paths[..count]
+            );
         }
         assert!(deleted.make_room() && !deleted.make_room() && mine.exists());
     }

@@ -16,8 +16,8 @@ use crate::error::StartError;
 use crate::log::{self, warn};
 use crate::takeover::take_over;
 
-/// The name of the lock file, which always stays. Not every system can lock a directory, and the first
-/// releases lock only this file.
+/// The name of the lock file, which always stays. Not every system can lock a directory, and the
+/// first releases lock only this file.
 const LOCK: &str = "lock";
 
 /// The prefix of files that are not complete yet.
@@ -39,12 +39,12 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Opens a directory, and creates it if it is missing. Waits up to half a second for another process to
-    /// release it.
+    /// Opens a directory, and creates it if it is missing. Waits up to half a second for another
+    /// process to release it.
     ///
     /// # Errors
-    /// Why the directory cannot be used, or which process uses it. A backup may not have been restored to its
-    /// end there.
+    /// Why the directory cannot be used, or which process uses it. A backup may not have been
+    /// restored to its end there.
     pub fn open(path: &str) -> Result<Directory, StartError> {
         let directory = Directory::lock(open_or_create(path)?)?;
         let path = directory.files().path().to_path_buf();
@@ -55,9 +55,9 @@ impl Directory {
         }
     }
 
-    /// Opens an empty directory for a restore, and creates it if it is missing. Until [`end_restore`],
-    /// [`open`](Directory::open) refuses it: a node that found a part of its files would begin with an empty
-    /// store.
+    /// Opens an empty directory for a restore, and creates it if it is missing. Until
+    /// [`end_restore`], [`open`](Directory::open) refuses it: a node that found a part of its files
+    /// would begin with an empty store.
     pub(crate) fn begin_restore(path: &str) -> Result<Directory, StartError> {
         let failed = |source| StartError::Directory { path: path.into(), source };
         let files = open_or_create(path)?;
@@ -73,12 +73,16 @@ impl Directory {
     fn lock(files: OpenDirectory) -> Result<Directory, StartError> {
         let path = files.path();
         let refusal = |file: Option<&Path>, source: io::Error| match source.kind() {
-            ErrorKind::WouldBlock => StartError::DirectoryInUse { path: path.into(), holder: holder(&files) },
+            ErrorKind::WouldBlock => {
+                StartError::DirectoryInUse { path: path.into(), holder: holder(&files) }
+            }
             _ => cannot_use(path, file, source),
         };
         let failed = |source| refusal(None, source);
-        let _directory_lock = take_over(ErrorKind::WouldBlock, || files.try_lock()).map_err(failed)?;
-        let lock_file = lock_file(&files).map_err(|source| refusal(Some(&path.join(LOCK)), source))?;
+        let _directory_lock =
+            take_over(ErrorKind::WouldBlock, || files.try_lock()).map_err(failed)?;
+        let lock_file =
+            lock_file(&files).map_err(|source| refusal(Some(&path.join(LOCK)), source))?;
         check_files(&files)?;
         // Otherwise the node would halt as soon as it creates a file.
         files.check_writable().map_err(failed)?;
@@ -87,11 +91,13 @@ impl Directory {
         Ok(Directory { shared: Arc::new(DataDirectory::new(files)), _directory_lock, lock_file })
     }
 
-    /// Restores the locks after a removal, and checks whether the path still leads to this directory. May
-    /// block.
+    /// Restores the locks after a removal, and checks whether the path still leads to this
+    /// directory. May block.
     pub(super) fn check(&mut self) -> Location {
-        // No file can be created in a removed directory. After any failure, the next call tries again.
-        let is_removed = self.restore_lock_file().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        // No file can be created in a removed directory. After any failure, the next call tries
+        // again.
+        let is_removed =
+            self.restore_lock_file().is_err_and(|error| error.kind() == ErrorKind::NotFound);
         let location = if is_removed && self.adopt_path().is_err() {
             Location::Removed
         } else if self.files().is_at_its_path() {
@@ -103,7 +109,8 @@ impl Directory {
         location
     }
 
-    /// Creates the lock file again if it was removed, since only that file keeps an older release out.
+    /// Creates the lock file again if it was removed, since only that file keeps an older release
+    /// out.
     fn restore_lock_file(&mut self) -> io::Result<()> {
         if self.files().entry(LOCK)?.is_none() {
             self.lock_file = lock_file(self.files())?;
@@ -111,12 +118,12 @@ impl Directory {
         Ok(())
     }
 
-    /// Locks the directory that is now at the path, and uses it in place of the removed one, unless it has
-    /// the files of a node.
+    /// Locks the directory that is now at the path, and uses it in place of the removed one, unless
+    /// it has the files of a node.
     fn adopt_path(&mut self) -> io::Result<()> {
         let found = OpenDirectory::open(self.files().path())?;
-        // Checked before locking, to leave a directory with data untouched, and again since a node may have
-        // run there meanwhile.
+        // Checked before locking, to leave a directory with data untouched, and again since a node
+        // may have run there meanwhile.
         check_unused(&found)?;
         let locks = (found.try_lock()?, lock_file(&found)?);
         check_unused(&found)?;
@@ -164,16 +171,17 @@ pub(crate) fn is_half_restored(files: &OpenDirectory) -> io::Result<bool> {
 
 /// Fails if a directory has files of a node, or a restore has begun there.
 fn check_unused(files: &OpenDirectory) -> io::Result<()> {
-    let is_used = files.names()?.iter().any(|name| name == RESTORING || FileName::parse(name).is_some());
+    let is_used =
+        files.names()?.iter().any(|name| name == RESTORING || FileName::parse(name).is_some());
     if is_used { Err(ErrorKind::DirectoryNotEmpty.into()) } else { Ok(()) }
 }
 
 fn open_or_create(path: &str) -> Result<OpenDirectory, StartError> {
     // The path stays valid if the working directory changes later.
-    let path =
-        std::path::absolute(path).map_err(|source| StartError::Directory { path: path.into(), source })?;
-    // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their
-    // own.
+    let path = std::path::absolute(path)
+        .map_err(|source| StartError::Directory { path: path.into(), source })?;
+    // A directory that exists keeps its mode, which its owner may have chosen: the files have modes
+    // of their own.
     create_durably(&path, permissions::create_dir)
         .and_then(|()| OpenDirectory::open(&path))
         .map_err(|source| cannot_use(&path, None, source))
@@ -201,9 +209,10 @@ fn create_durably(path: &Path, create: fn(&Path) -> io::Result<()>) -> io::Resul
 fn lock_file(files: &OpenDirectory) -> io::Result<File> {
     let mut lock = files.file(LOCK, Access::WriteOrCreate)?;
     take_over(ErrorKind::WouldBlock, || Ok(lock.try_lock()?))?;
-    // The process id is shown to people, and in the error of the next process. A full disk must not prevent
-    // the start.
-    let _ = lock.set_len(0).and_then(|()| lock.write_all(format!("{}\n", process::id()).as_bytes()));
+    // The process id is shown to people, and in the error of the next process. A full disk must not
+    // prevent the start.
+    let _ =
+        lock.set_len(0).and_then(|()| lock.write_all(format!("{}\n", process::id()).as_bytes()));
     Ok(lock)
 }
 
@@ -212,8 +221,8 @@ fn holder(files: &OpenDirectory) -> Option<u32> {
     files.file(LOCK, Access::Read).and_then(io::read_to_string).ok()?.trim().parse().ok()
 }
 
-/// Checks that this process can use the files of the node, and removes those that a killed process has left
-/// incomplete.
+/// Checks that this process can use the files of the node, and removes those that a killed process
+/// has left incomplete.
 fn check_files(files: &OpenDirectory) -> Result<(), StartError> {
     let path = files.path();
     for name in files.names().map_err(|source| cannot_use(path, None, source))? {

@@ -32,20 +32,21 @@ const MIN_OPEN: usize = 8;
 /// How much of a new file is filled at a time, and the largest size of combined writes.
 const CHUNK: usize = 1 << 20;
 
-/// The least time between two checks of the directory. The engine asks for a read in every second, so that no
-/// check is later.
+/// The least time between two checks of the directory. The engine asks for a read in every second,
+/// so that no check is later.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
-const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: raise the \
-    quota to five times the size of the data, and set `compactEvery` to an eighth of the quota";
+const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: \
+                            raise the quota to five times the size of the data, and set \
+                            `compactEvery` to an eighth of the quota";
 
 /// The files of a directory.
 #[derive(Debug)]
 pub struct Files {
     directory: Directory,
     open: BTreeMap<FileName, OpenFile>,
-    /// The number of files that stay open, unless more have data that is not durable yet. Only an open file
-    /// survives a removal.
+    /// The number of files that stay open, unless more have data that is not durable yet. Only an
+    /// open file survives a removal.
     max_open: usize,
     uses: u64,
     /// A buffer to combine writes to adjacent places.
@@ -61,8 +62,8 @@ pub struct Files {
 #[derive(Debug)]
 struct OpenFile {
     file: File,
-    /// Whether there is written data that is not durable yet. Then the file must stay open: the system may
-    /// report a write error only to those who had the file open at that time.
+    /// Whether there is written data that is not durable yet. Then the file must stay open: the
+    /// system may report a write error only to those who had the file open at that time.
     dirty: bool,
     used: u64,
 }
@@ -82,7 +83,9 @@ impl DiskBackend for Files {
             DiskOp::Sync { file } => self.sync(file).map(|()| DiskDone::Done),
             DiskOp::Read { file, at, len } => self.read(file, at, len).map(DiskDone::Read),
             DiskOp::Remove { file } => self.remove(file).map(|()| DiskDone::Done),
-            DiskOp::SetAside { file, under } => self.set_aside(file, under).map(|()| DiskDone::Done),
+            DiskOp::SetAside { file, under } => {
+                self.set_aside(file, under).map(|()| DiskDone::Done)
+            }
         };
         if done.as_ref().is_err_and(|error| error.kind() == ErrorKind::QuotaExceeded)
             && !std::mem::replace(&mut self.has_met_quota, true)
@@ -139,17 +142,23 @@ impl Files {
             self.measure_at = now + MEASURE_INTERVAL;
             let copies = self.directory.deleted().prune(u64::MAX);
             if let (Some(free), Ok(files)) = (self.directory.files().free_bytes(), self.list()) {
-                self.directory
-                    .shared()
-                    .volume
-                    .set(files.iter().map(|(_, size)| *size).chain([copies]).fold(free, u64::saturating_add));
+                self.directory.shared().volume.set(
+                    files
+                        .iter()
+                        .map(|(_, size)| *size)
+                        .chain([copies])
+                        .fold(free, u64::saturating_add),
+                );
             }
         }
     }
 
-    /// Repeats an operation that lacks room: once removed files are closed, then with fewer open files, or
-    /// without the copies of deleted keys.
-    fn with_room<T>(&mut self, mut operation: impl FnMut(&mut Files) -> io::Result<T>) -> io::Result<T> {
+    /// Repeats an operation that lacks room: once removed files are closed, then with fewer open
+    /// files, or without the copies of deleted keys.
+    fn with_room<T>(
+        &mut self,
+        mut operation: impl FnMut(&mut Files) -> io::Result<T>,
+    ) -> io::Result<T> {
         let mut done = operation(self);
         if done.as_ref().is_err_and(lacks_space_or_descriptors) && self.removed.wait() {
             done = operation(self);
@@ -176,19 +185,20 @@ impl Files {
         Ok(files)
     }
 
-    /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves either
-    /// the whole file or none.
+    /// Creates a file of zeros. It gets its name when it is complete and durable, so a crash leaves
+    /// either the whole file or none.
     fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
         if self.restore_removed() == Location::Removed {
-            // After any other error the node halts, and closes the last copy of its files. After this one, it
-            // tries again.
+            // After any other error the node halts, and closes the last copy of its files. After
+            // this one, it tries again.
             return Err(ErrorKind::StorageFull.into());
         }
         let (name, unfinished) = (file.to_string(), unfinished_name(file));
         if self.directory.files().entry(&name)?.is_some() {
             return Err(ErrorKind::AlreadyExists.into());
         }
-        let filled = self.with_room(|files| create_zeroed(files.directory.files(), &unfinished, size));
+        let filled =
+            self.with_room(|files| create_zeroed(files.directory.files(), &unfinished, size));
         let directory = self.directory.files();
         let created = filled.and_then(|created| {
             directory.rename(&unfinished, &name)?;
@@ -270,15 +280,17 @@ impl Files {
         Ok(bytes.into())
     }
 
-    /// Writes back all open files that another program has removed, before their content is lost. The scrub
-    /// finds that other files are missing, and the node writes those again from memory.
+    /// Writes back all open files that another program has removed, before their content is lost.
+    /// The scrub finds that other files are missing, and the node writes those again from memory.
     fn restore_removed(&mut self) -> Location {
         let location = self.directory.check();
         if location == Location::Removed {
             return location;
         }
-        let removed =
-            self.open.iter().filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
+        let removed = self
+            .open
+            .iter()
+            .filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
         for file in removed.map(|(file, _)| *file).collect::<Vec<_>>() {
             if let Err(error) = self.restore_file(file) {
                 warn!(target: log::FILES, %file, %error, "this file was removed by another process while it \
@@ -345,11 +357,13 @@ impl Files {
     /// Returns an open file, and opens it if necessary.
     fn find(&mut self, file: FileName) -> io::Result<&mut OpenFile> {
         if !self.open.contains_key(&file) {
-            let open = |files: &Files| files.directory.files().file(&file.to_string(), Access::Write);
+            let open =
+                |files: &Files| files.directory.files().file(&file.to_string(), Access::Write);
             let opened = match open(self) {
                 // Another file can be closed and opened again later.
                 Err(error)
-                    if too_many_open(&error).is_some() && (self.close_one() || self.removed.wait()) =>
+                    if too_many_open(&error).is_some()
+                        && (self.close_one() || self.removed.wait()) =>
                 {
                     open(self)
                 }
@@ -371,8 +385,9 @@ impl Files {
 
     /// Closes the file that was not used for the longest time. Returns `false` if all are needed.
     fn close_one(&mut self) -> bool {
-        // The superblock, the current segment and the next one must stay open, since there may be no
-        // descriptor left later. Between these two segments there may be the file that only reserves space.
+        // The superblock, the current segment and the next one must stay open, since there may be
+        // no descriptor left later. Between these two segments there may be the file that only
+        // reserves space.
         let newest = self.open.keys().filter_map(segment).rev().nth(2);
         let is_needed = |name: &FileName| match segment(name) {
             Some(number) => newest.is_none_or(|newest| number >= newest),
@@ -392,8 +407,8 @@ fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// Returns a sixteenth of the file descriptors of this process. With the usual 1024, that covers the files of
-/// nearly every node.
+/// Returns a sixteenth of the file descriptors of this process. With the usual 1024, that covers
+/// the files of nearly every node.
 fn max_open_files() -> usize {
     #[cfg(unix)]
     if let Some(limit) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current {
@@ -419,12 +434,12 @@ fn is_deleted(_: &fs::Metadata) -> bool {
     false
 }
 
-/// Drops a file up to the end of a read from the cache of the operating system, so that the next read shows
-/// what the disk holds. Written data that is not durable yet stays in the cache.
+/// Drops a file up to the end of a read from the cache of the operating system, so that the next
+/// read shows what the disk holds. Written data that is not durable yet stays in the cache.
 #[cfg(target_os = "linux")]
 fn evict_from_cache(file: &File, end: u64, size: u64) {
-    // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So this begins
-    // at the start of the file. Without a length it goes to the end.
+    // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So
+    // this begins at the start of the file. Without a length it goes to the end.
     let len = std::num::NonZeroU64::new(end).filter(|_| end < size);
     // Without this, corruption is only found later.
     let _ = rustix::fs::fadvise(file, 0, len, rustix::fs::Advice::DontNeed);
@@ -433,8 +448,9 @@ fn evict_from_cache(file: &File, end: u64, size: u64) {
 #[cfg(not(target_os = "linux"))]
 fn evict_from_cache(_: &File, _: u64, _: u64) {}
 
-/// Creates a file with all its blocks. They are written, not only reserved: later writes then change only
-/// data and no metadata, which makes each sync a third faster (ext4: 80 µs instead of 130 µs).
+/// Creates a file with all its blocks. They are written, not only reserved: later writes then
+/// change only data and no metadata, which makes each sync a third faster (ext4: 80 µs instead of
+/// 130 µs).
 fn create_zeroed(directory: &OpenDirectory, name: &str, size: u64) -> io::Result<File> {
     let file = directory.file(name, Access::Replace)?;
     let zeros = vec![0; usize::try_from(size).map_or(CHUNK, |size| size.min(CHUNK))];
@@ -473,13 +489,14 @@ fn read_at(mut file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
     file.read(bytes)
 }
 
-/// Returns `true` if the result of `what` can be reported together with that of `next`: both write the same
-/// file.
+/// Returns `true` if the result of `what` can be reported together with that of `next`: both write
+/// the same file.
 pub fn completes_with(what: &DiskOp, next: &DiskOp) -> bool {
     match (what, next) {
-        (DiskOp::Write { file, .. }, DiskOp::Write { file: next, .. } | DiskOp::Sync { file: next }) => {
-            file == next
-        }
+        (
+            DiskOp::Write { file, .. },
+            DiskOp::Write { file: next, .. } | DiskOp::Sync { file: next },
+        ) => file == next,
         _ => false,
     }
 }

@@ -1,6 +1,6 @@
-//! A directory that was opened once. On Unix its files are reached through that descriptor, so a later mount
-//! or rename at its path cannot redirect an operation. Other systems use paths, and do not let a directory
-//! with open files be renamed.
+//! A directory that was opened once. On Unix its files are reached through that descriptor, so a
+//! later mount or rename at its path cannot redirect an operation. Other systems use paths, and do
+//! not let a directory with open files be renamed.
 
 #[cfg(unix)]
 mod by_descriptor;
@@ -52,8 +52,9 @@ mod tests {
             fn $name() -> io::Result<()> {
                 let scratch = tempfile::tempdir()?;
                 let directory = <$kind>::open(scratch.path())?;
-                let error =
-                    |name, access| directory.file(name, access).map(drop).map_err(|error| error.kind());
+                let error = |name, access| {
+                    directory.file(name, access).map(drop).map_err(|error| error.kind())
+                };
                 for access in [Access::Read, Access::Write, Access::Append] {
                     assert_eq!(error("a", access), Err(ErrorKind::NotFound));
                 }
@@ -66,7 +67,8 @@ mod tests {
                 directory.rename("a", "below/b")?;
                 assert_eq!(directory.names()?, ["below"]);
                 assert_eq!(directory.subdirectory("below")?.names()?, ["b"]);
-                let Entry { is_file, size, written_at } = directory.entry("below/b")?.expect("it is there");
+                let Entry { is_file, size, written_at } =
+                    directory.entry("below/b")?.expect("it is there");
                 assert!(
                     is_file
                         && size == 3

@@ -1,5 +1,5 @@
-//! The permissions of files and directories with keys and values: only their owner can read them. Also the
-//! error for a file that belongs to another user.
+//! The permissions of files and directories with keys and values: only their owner can read them.
+//! Also the error for a file that belongs to another user.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -49,7 +49,8 @@ pub(crate) fn cannot_use(dir: &Path, file: Option<&Path>, source: io::Error) -> 
     foreign_owner.unwrap_or_else(|| StartError::Directory { path: dir.into(), source })
 }
 
-/// Returns the error for a file or directory that belongs to another user than that of this process.
+/// Returns the error for a file or directory that belongs to another user than that of this
+/// process.
 #[cfg(unix)]
 fn foreign_owner(dir: &Path, file: Option<&Path>) -> Option<StartError> {
     owner_other_than(rustix::process::geteuid().as_raw(), dir, file)
@@ -66,7 +67,12 @@ fn owner_other_than(user: u32, dir: &Path, file: Option<&Path>) -> Option<StartE
     // A process that may not enter the directory does not see the owners of its files.
     file.into_iter().chain([dir]).find_map(|path| {
         let owner = std::fs::metadata(path).ok()?.uid();
-        (owner != user).then(|| StartError::OtherOwner { path: path.into(), owner, user, dir: dir.into() })
+        (owner != user).then(|| StartError::OtherOwner {
+            path: path.into(),
+            owner,
+            user,
+            dir: dir.into(),
+        })
     })
 }
 
@@ -81,8 +87,9 @@ mod tests {
         let dir = std::env::temp_dir();
         let file = std::env::current_exe().expect("it runs");
         let owner = file.metadata().expect("a file").uid();
-        let error =
-            owner_other_than(owner + 1, &dir, Some(&file)).expect("it is of another user").to_string();
+        let error = owner_other_than(owner + 1, &dir, Some(&file))
+            .expect("it is of another user")
+            .to_string();
         let remedy = format!("chown -R {} {}", owner + 1, dir.display());
         assert!(error.contains(&*file.to_string_lossy()) && error.contains(&remedy), "{error}");
         assert!(owner_other_than(owner, &file, Some(&file)).is_none());

@@ -16,13 +16,14 @@ use crate::disk::directory::Directory;
 use crate::disk::files::{DiskBackend, Files};
 use crate::error::StartError;
 
-/// The directory of a stopped node, from which a cluster can be restarted after it lost its quorum for good
-/// (etcd: *force new cluster*). While this value exists, no node can start in the directory.
+/// The directory of a stopped node, from which a cluster can be restarted after it lost its quorum
+/// for good (etcd: *force new cluster*). While this value exists, no node can start in the
+/// directory.
 ///
-/// **Use this only if a majority of the voters cannot come back, and for one node only.** Writes that only
-/// the other nodes have are lost. Everything in this directory is kept, including writes that were never
-/// acknowledged. The node becomes the only member of a new cluster; nodes of the former cluster and this one
-/// refuse each other.
+/// **Use this only if a majority of the voters cannot come back, and for one node only.** Writes
+/// that only the other nodes have are lost. Everything in this directory is kept, including writes
+/// that were never acknowledged. The node becomes the only member of a new cluster; nodes of the
+/// former cluster and this one refuse each other.
 ///
 /// ```no_run
 /// use diskeyval_core::host::Recoverable;
@@ -64,12 +65,12 @@ pub enum RecoverError {
 }
 
 impl Recoverable {
-    /// Reads and verifies the directory, and changes nothing. If a file is corrupted, the part that can be
-    /// verified counts; [`report`](Recoverable::report) lists what is left out.
+    /// Reads and verifies the directory, and changes nothing. If a file is corrupted, the part that
+    /// can be verified counts; [`report`](Recoverable::report) lists what is left out.
     ///
     /// # Errors
-    /// The directory cannot be read or is in use, it holds no data to recover, or its node is the only voter
-    /// already.
+    /// The directory cannot be read or is in use, it holds no data to recover, or its node is the
+    /// only voter already.
     pub fn open(dir: impl AsRef<Path>) -> Result<Recoverable, RecoverError> {
         let dir = dir.as_ref();
         let unusable = |source| StartError::Directory { path: dir.to_path_buf(), source };
@@ -94,8 +95,8 @@ impl Recoverable {
         &self.report
     }
 
-    /// Turns the directory into that of a new cluster with this node as its only member. Start the node
-    /// afterwards as usual. The former files stay there under other names.
+    /// Turns the directory into that of a new cluster with this node as its only member. Start the
+    /// node afterwards as usual. The former files stay there under other names.
     ///
     /// After a crash at any time, the directory is either as before or completely converted.
     ///
@@ -105,15 +106,18 @@ impl Recoverable {
         self.recoverer.accept_data_loss();
         run_disk_ops(&mut self.recoverer, &mut self.files)?;
         match self.recoverer.set_aside() {
-            Some((set_aside, under)) => {
-                Ok(Recovered { report: self.report, set_aside, prefix: format!("aside-{under:016x}-") })
-            }
+            Some((set_aside, under)) => Ok(Recovered {
+                report: self.report,
+                set_aside,
+                prefix: format!("aside-{under:016x}-"),
+            }),
             None => Err(unfinished("the writing").into()),
         }
     }
 }
 
-/// Warns if the revisions of a new cluster are above those that a restore would choose at this date.
+/// Warns if the revisions of a new cluster are above those that a restore would choose at this
+/// date.
 pub(crate) fn warn_if_ahead(report: &Recovery, date: Duration) {
     if report.revision > revision_ceiling(date) {
         crate::log::warn!(

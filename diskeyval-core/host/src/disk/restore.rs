@@ -1,5 +1,5 @@
-//! Creates the directory of a node from a backup: a node runs without connections until it has written the
-//! keys.
+//! Creates the directory of a node from a backup: a node runs without connections until it has
+//! written the keys.
 
 use std::fs;
 use std::io;
@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use diskeyval_proto::internal::SettingsExt;
 use diskeyval_proto::{
-    Answer, Backup, Config, Effect, Engine, Error, Input, NodeId, Recovery, Refusal, Request, Standing,
-    Ticket,
+    Answer, Backup, Config, Effect, Engine, Error, Input, NodeId, Recovery, Refusal, Request,
+    Standing, Ticket,
 };
 
 use crate::clock::{Clock, since_1970};
@@ -25,17 +25,17 @@ use crate::error::StartError;
 /// How long a directory may take to get the keys of a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
-/// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a
-/// new cluster, and others can join it.
+/// Creates the directory of a node with the keys of a backup. Started there, the node is the only
+/// member of a new cluster, and others can join it.
 ///
-/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have expired are
-/// left out, and the others have that much less to live. The time until the node is started is an outage,
-/// which hardly counts, so start it soon.
+/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have
+/// expired are left out, and the others have that much less to live. The time until the node is
+/// started is an outage, which hardly counts, so start it soon.
 ///
-/// Revisions of the new cluster are greater than those of the former one, even if that went on after the
-/// backup, so they stay valid as fencing tokens: the first one follows from the time of day. `above` raises
-/// them further, which is needed only if the clock of this machine is earlier than that of an earlier
-/// restore.
+/// Revisions of the new cluster are greater than those of the former one, even if that went on
+/// after the backup, so they stay valid as fencing tokens: the first one follows from the time of
+/// day. `above` raises them further, which is needed only if the clock of this machine is earlier
+/// than that of an earlier restore.
 ///
 /// After a crash at any time, the directory is complete, or no node starts there
 /// ([`StartError::HalfRestored`]).
@@ -52,8 +52,9 @@ pub fn restore(
     restore_with(backup, dir.as_ref(), config, above, |files| files)
 }
 
-/// Works like [`restore`], for a cluster whose nodes have the name `cluster` in [`Config::cluster`]. A backup
-/// does not have the name, and a node refuses a directory with another one.
+/// Works like [`restore`], for a cluster whose nodes have the name `cluster` in
+/// [`Config::cluster`]. A backup does not have the name, and a node refuses a directory with
+/// another one.
 ///
 /// # Errors
 /// As [`restore`], or the name is invalid.
@@ -79,12 +80,15 @@ fn restore_with<P: DiskBackend>(
 ) -> Result<Recovery, BackupError> {
     let unreadable = |source| StartError::Directory { path: dir.to_path_buf(), source };
     // The root of a new volume has `lost+found`.
-    let is_foreign =
-        |entry: io::Result<fs::DirEntry>| !entry.is_ok_and(|entry| entry.file_name() == "lost+found");
+    let is_foreign = |entry: io::Result<fs::DirEntry>| {
+        !entry.is_ok_and(|entry| entry.file_name() == "lost+found")
+    };
     match fs::read_dir(dir).map(|mut entries| entries.any(is_foreign)) {
         Ok(false) => {}
         Ok(true)
-            if OpenDirectory::open(dir).and_then(|files| is_half_restored(&files)).map_err(unreadable)? =>
+            if OpenDirectory::open(dir)
+                .and_then(|files| is_half_restored(&files))
+                .map_err(unreadable)? =>
         {
             return Err(StartError::HalfRestored { path: dir.to_path_buf() }.into());
         }
@@ -124,7 +128,9 @@ fn run(
         inputs.drain(..).for_each(|input| turn.input(input));
         for effect in turn.end() {
             match effect {
-                Effect::Disk { op, what } => inputs.push(Input::Disk { op, result: files.perform(what) }),
+                Effect::Disk { op, what } => {
+                    inputs.push(Input::Disk { op, result: files.perform(what) })
+                }
                 Effect::Answer { answer: Answer::Recovered(result), .. } => {
                     recovery = Some(result?);
                     let request = Request::Stop;
@@ -186,16 +192,19 @@ mod tests {
     #[test]
     fn no_node_starts_from_a_part_of_a_backup() {
         let (scratch, id) = (tempfile::tempdir().expect("a directory"), id("n1"));
-        let is_refused =
-            |error: &StartError| error.to_string().contains("delete that directory and restore again");
+        let is_refused = |error: &StartError| {
+            error.to_string().contains("delete that directory and restore again")
+        };
         let mut interrupted = 0;
         for count in 0.. {
             let dir = scratch.path().join(count.to_string());
             let path = dir.to_str().expect("text");
             let left = Arc::new(AtomicUsize::new(count));
             let config = Config::new("n1").expect("an id");
-            let restored =
-                restore_with(backup(), &dir, config, 0, |files| Killed { files, left: left.clone() });
+            let restored = restore_with(backup(), &dir, config, 0, |files| Killed {
+                files,
+                left: left.clone(),
+            });
             if restored.is_ok() {
                 Directory::open(path).expect("it is complete");
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
@@ -207,7 +216,10 @@ mod tests {
                     "after {count} operations"
                 );
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
-                assert!(matches!(&again, BackupError::Directory(error) if is_refused(error)), "{again}");
+                assert!(
+                    matches!(&again, BackupError::Directory(error) if is_refused(error)),
+                    "{again}"
+                );
             }
             if left.load(Ordering::Relaxed) > 0 {
                 break;

@@ -1,12 +1,12 @@
-//! The disk thread of a node. It performs the disk operations of the engine, so that the driver never waits
-//! for them.
+//! The disk thread of a node. It performs the disk operations of the engine, so that the driver
+//! never waits for them.
 //!
 //! ```text
 //! driver: orders of a turn ──▶ queue ──▶ thread dkv-<id>-disk: one after the other ──▶ reports ──▶ driver
 //! ```
 //!
-//! Operations are performed and reported in order. What each one does, and what a failure means, is defined
-//! in the core.
+//! Operations are performed and reported in order. What each one does, and what a failure means, is
+//! defined in the core.
 
 use std::io;
 use std::mem;
@@ -21,8 +21,8 @@ use super::worker::{DiskReport, DiskWorker};
 use crate::sync::lock;
 use crate::threads::spawn_thread;
 
-/// The driver's side. Dropping it before [`finish`](DiskThread::finish) discards the operations that have not
-/// begun.
+/// The driver's side. Dropping it before [`finish`](DiskThread::finish) discards the operations
+/// that have not begun.
 pub struct DiskThread {
     shared: Arc<Shared>,
     /// The operations of this turn.
@@ -51,7 +51,8 @@ struct Orders {
 #[derive(Default)]
 struct Reports {
     waiting: Vec<DiskReport>,
-    /// The driver may be waiting for the operating system. Only then does it need a system call to wake it.
+    /// The driver may be waiting for the operating system. Only then does it need a system call to
+    /// wake it.
     asleep: bool,
     /// The thread has finished, and has released the directory.
     ended: bool,
@@ -85,7 +86,8 @@ impl DiskThread {
         self.turn.push((op, what));
     }
 
-    /// Passes the operations of this turn to the thread. One turn is one batch, which is reported together.
+    /// Passes the operations of this turn to the thread. One turn is one batch, which is reported
+    /// together.
     pub fn send(&mut self) {
         if self.turn.is_empty() {
             return;
@@ -112,9 +114,9 @@ impl DiskThread {
         inputs.extend(waiting.into_iter().map(|(op, result)| Input::Disk { op, result }));
     }
 
-    /// Lets the thread finish its operations, and waits until it has ended, for `span` at most. If an
-    /// operation hangs for longer, this returns `false`, and the thread keeps the directory until the
-    /// operation returns.
+    /// Lets the thread finish its operations, and waits until it has ended, for `span` at most. If
+    /// an operation hangs for longer, this returns `false`, and the thread keeps the directory
+    /// until the operation returns.
     pub fn finish(&mut self, span: Duration) -> bool {
         self.send();
         lock(&self.shared.orders).closed = true;

@@ -1,13 +1,13 @@
-//! Passes the size of the volume from the thread of the disk to the driver. Measuring it may block, as any
-//! use of a disk may.
+//! Passes the size of the volume from the thread of the disk to the driver. Measuring it may block,
+//! as any use of a disk may.
 //!
-//! The size is what the node's files can take, and not the free space. The node's own writes do not change
-//! it, so a measurement in each second is enough.
+//! The size is what the node's files can take, and not the free space. The node's own writes do not
+//! change it, so a measurement in each second is enough.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The bytes that the files of a node can take: their sizes, and the free space. Zero: there is no new
-/// measurement.
+/// The bytes that the files of a node can take: their sizes, and the free space. Zero: there is no
+/// new measurement.
 #[derive(Debug, Default)]
 pub struct VolumeGauge(AtomicU64);
 

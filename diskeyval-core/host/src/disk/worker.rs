@@ -18,14 +18,15 @@ const SLOW_OPERATION: Duration = Duration::from_secs(1);
 /// The result of an operation.
 pub type DiskReport = (OpId, Result<DiskDone, DiskError>);
 
-/// Carries out the operations for one directory. Dropping it releases the directory, which may block.
+/// Carries out the operations for one directory. Dropping it releases the directory, which may
+/// block.
 #[derive(Debug)]
 pub struct DiskWorker<P> {
     node: NodeId,
     backend: P,
     clock: Clock,
-    /// The last error that was logged for a file that could not be created, for lack of space or of file
-    /// descriptors.
+    /// The last error that was logged for a file that could not be created, for lack of space or of
+    /// file descriptors.
     logged: Option<DiskError>,
 }
 
@@ -35,9 +36,13 @@ impl<P: DiskBackend> DiskWorker<P> {
         DiskWorker { node, backend, clock: Clock::new(), logged: None }
     }
 
-    /// Carries out the operations of one turn, in order. May block. Each result is reported as soon as it is
-    /// known, except that operations which belong together are reported together.
-    pub fn work(&mut self, batch: Vec<(OpId, DiskOp)>, mut report: impl FnMut(&mut Vec<DiskReport>)) {
+    /// Carries out the operations of one turn, in order. May block. Each result is reported as soon
+    /// as it is known, except that operations which belong together are reported together.
+    pub fn work(
+        &mut self,
+        batch: Vec<(OpId, DiskOp)>,
+        mut report: impl FnMut(&mut Vec<DiskReport>),
+    ) {
         let mut done = Vec::new();
         let mut batch = batch.into_iter().peekable();
         while let Some((op, what)) = batch.next() {
@@ -63,8 +68,8 @@ impl<P: DiskBackend> DiskWorker<P> {
         if took > SLOW_OPERATION {
             warn!(target: log::DISK_WORKER, %node, ?took, "the disk is slow: {description}");
         }
-        // A node that waits for disk space while it starts can report that only to the log. It tries again
-        // and again.
+        // A node that waits for disk space while it starts can report that only to the log. It
+        // tries again and again.
         match &result {
             Err(why @ (DiskError::Full | DiskError::TooManyOpen))
                 if creates_file && self.logged.as_ref() != Some(why) =>

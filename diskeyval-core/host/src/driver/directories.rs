@@ -1,4 +1,5 @@
-//! Refuses to put the data of a new node into another directory than the one that was meant, where it would go with its container.
+//! Refuses to put the data of a new node into another directory than the one that was meant, where
+//! it would go with its container.
 //!
 //! A node that has its data already starts: to refuse it would save nothing.
 
@@ -13,7 +14,8 @@ pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     let slip = match dir {
         _ if Path::new(dir).exists() => None,
         _ if dir.starts_with(['"', '\'']) => Some(
-            "begins with a quotation mark, which would be a part of its name: remove the quotation marks",
+            "begins with a quotation mark, which would be a part of its name: remove the \
+             quotation marks",
         ),
         _ if Path::new(dir).starts_with("~") => {
             Some("begins with ~, which only a shell understands: give the whole path")
@@ -29,7 +31,8 @@ pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     check_replaced_directory("DISKEYVAL_DATA", unused.as_ref(), dir.as_ref(), remedy)
 }
 
-/// Checks that no volume waits for the data at `unused`, which `source` names, while a new node would keep them in `used`.
+/// Checks that no volume waits for the data at `unused`, which `source` names, while a new node
+/// would keep them in `used`.
 ///
 /// # Errors
 /// [`ConfigError::BadDirectory`], which ends with `remedy`.
@@ -48,12 +51,14 @@ pub fn check_replaced_directory(
     }
     let (unused, used) = (unused.display(), used.display());
     let why = format!(
-        "{source} names {unused}, but is overridden, so this new node would keep its data in {used}. {remedy}"
+        "{source} names {unused}, but is overridden, so this new node would keep its data in \
+         {used}. {remedy}"
     );
     Err(ConfigError::BadDirectory { why })
 }
 
-/// Returns the longest part of a path that exists, without links, and whether that is the whole path.
+/// Returns the longest part of a path that exists, without links, and whether that is the whole
+/// path.
 fn nearest_directory(path: &Path) -> (PathBuf, bool) {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let found = path.ancestors().find_map(|part| Some((part.canonicalize().ok()?, part == path)));
@@ -63,7 +68,8 @@ fn nearest_directory(path: &Path) -> (PathBuf, bool) {
 /// Returns `true` if a directory is on another file system than the root.
 #[cfg(unix)]
 fn is_on_a_volume(directory: &Path) -> bool {
-    let device = |path: &Path| path.metadata().ok().map(|found| std::os::unix::fs::MetadataExt::dev(&found));
+    let device =
+        |path: &Path| path.metadata().ok().map(|found| std::os::unix::fs::MetadataExt::dev(&found));
     device(directory).zip(device(Path::new("/"))).is_some_and(|(own, root)| own != root)
 }
 

@@ -7,7 +7,8 @@ use diskeyval_proto::Ticket;
 
 use crate::sync::lock;
 
-/// The tickets of such writes since the last turn. A drop wakes nobody: it matters only to the next write, which wakes the driver.
+/// The tickets of such writes since the last turn. A drop wakes nobody: it matters only to the next
+/// write, which wakes the driver.
 #[derive(Clone, Debug, Default)]
 pub struct DroppedWrites(Arc<Mutex<Vec<Ticket>>>);
 
@@ -16,7 +17,8 @@ impl DroppedWrites {
         lock(&self.0).push(ticket);
     }
 
-    /// Takes the tickets. Call this after taking the requests of a turn: it then has every drop that came before one of them.
+    /// Takes the tickets. Call this after taking the requests of a turn: it then has every drop
+    /// that came before one of them.
     pub fn take(&self) -> Vec<Ticket> {
         mem::take(&mut lock(&self.0))
     }

@@ -1,7 +1,7 @@
 //! Writes the events of a node to the log.
 //!
-//! An event is a warning only if it cannot occur in a faultless start or rollout. Other trouble warns once it has lasted: see
-//! `problem_log.rs`.
+//! An event is a warning only if it cannot occur in a faultless start or rollout. Other trouble
+//! warns once it has lasted: see `problem_log.rs`.
 
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::{Hosts, StatusExt};
@@ -20,7 +20,8 @@ pub struct EventLog {
     node: NodeId,
     /// The last error for each unreachable peer.
     unreachable: Vec<(NodeId, DialError)>,
-    /// The peers whose link was last reported as up. A node that is refused again and again reports only the first end.
+    /// The peers whose link was last reported as up. A node that is refused again and again reports
+    /// only the first end.
     linked: Vec<NodeId>,
     /// With discovery, a new replica can get the address of a member.
     reuses_addresses: bool,
@@ -72,7 +73,9 @@ impl EventLog {
     pub fn note(&mut self, event: &Event) {
         let (node, hosts) = (&self.node, &self.hosts);
         let host = |id: &dyn ToString| hosts.get(&id.to_string());
-        if let Event::LinkDown { peer: Identity::Node(peer), .. } | Event::Unreachable { peer, .. } = event {
+        if let Event::LinkDown { peer: Identity::Node(peer), .. }
+        | Event::Unreachable { peer, .. } = event
+        {
             self.linked.retain(|other| other != peer);
         }
         if is_orderly_change(event) {
@@ -154,15 +157,21 @@ impl EventLog {
             Event::CertExpires { whose, days_left } => {
                 warn!(target: log::EVENTS, %node, whose, days_left, "a certificate ends soon: renew it");
             }
-            Event::NotAdmitted { why } => warn!(target: log::EVENTS, %node, why, "this node does not serve"),
+            Event::NotAdmitted { why } => {
+                warn!(target: log::EVENTS, %node, why, "this node does not serve")
+            }
             Event::Decision { what, .. } if what == diskeyval_proto::internal::FORGETS_CLUSTER => {
                 warn!(target: log::EVENTS, %node, "this node {what}")
             }
             Event::Decision { what, .. } => {
                 info!(target: log::EVENTS, %node, "this node {}", hosts.add_to(what))
             }
-            Event::Obstacle { why, .. } => info!(target: log::EVENTS, %node, "{}", hosts.add_to(why)),
-            Event::Admitted => info!(target: log::EVENTS, %node, "this node is admitted, and serves"),
+            Event::Obstacle { why, .. } => {
+                info!(target: log::EVENTS, %node, "{}", hosts.add_to(why))
+            }
+            Event::Admitted => {
+                info!(target: log::EVENTS, %node, "this node is admitted, and serves")
+            }
             Event::Removed => {
                 warn!(target: log::EVENTS, %node, "this node was removed from its cluster, and serves no more")
             }
@@ -174,9 +183,12 @@ impl EventLog {
 /// Returns `true` if an event shows that nodes start, stop, join or leave as intended.
 fn is_orderly_change(event: &Event) -> bool {
     if let Event::LinkDown { why, .. } = event {
-        let is_reason =
-            |reason: &CloseReason| why == reason || *why == CloseReason::Goodbye(reason.to_string());
-        return [CloseReason::Starting, CloseReason::Stopping, CloseReason::Removed].iter().any(is_reason);
+        let is_reason = |reason: &CloseReason| {
+            why == reason || *why == CloseReason::Goodbye(reason.to_string())
+        };
+        return [CloseReason::Starting, CloseReason::Stopping, CloseReason::Removed]
+            .iter()
+            .any(is_reason);
     }
     match event {
         Event::Decision { what, .. } => !what.starts_with(diskeyval_proto::internal::STEPS_DOWN),

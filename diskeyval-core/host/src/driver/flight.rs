@@ -1,5 +1,5 @@
-//! The flight recorder of a running node. It notes the messages of a turn after they have left and the program has its answers, since
-//! no request should wait for that.
+//! The flight recorder of a running node. It notes the messages of a turn after they have left and
+//! the program has its answers, since no request should wait for that.
 
 use diskeyval_proto::internal::FlightRecorderExt;
 use diskeyval_proto::record::{FlightRecorder, Recorder};
@@ -27,7 +27,8 @@ impl Flight {
     pub(super) fn input(&mut self, input: &Input) {
         match input {
             Input::Received { conn, bytes } => {
-                self.backlog.push(Traffic::In(Input::Received { conn: *conn, bytes: bytes.clone() }));
+                self.backlog
+                    .push(Traffic::In(Input::Received { conn: *conn, bytes: bytes.clone() }));
             }
             // These write no note.
             Input::Ask { .. } | Input::Drained { .. } => self.recorder.input(input),
@@ -58,7 +59,8 @@ impl Flight {
         &mut self.recorder
     }
 
-    /// Returns the recorder for another thread, which may have got an answer of a turn that has not ended.
+    /// Returns the recorder for another thread, which may have got an answer of a turn that has not
+    /// ended.
     pub(super) fn up_to_date(&mut self) -> &FlightRecorder {
         self.recorder().note_answers();
         &self.recorder

@@ -62,7 +62,8 @@ pub trait Requester {
         true
     }
 
-    /// Asks a write to report its ticket if the program drops it. Returns `true` instead if that has happened already.
+    /// Asks a write to report its ticket if the program drops it. Returns `true` instead if that
+    /// has happened already.
     fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
         let _ = (ticket, to);
         false
@@ -89,7 +90,8 @@ pub struct Inbox<R> {
     wake: Arc<dyn Fn() + Send + Sync>,
     /// How long a node with discovery may wait for a successor when it ends.
     pub(crate) handover: OnceLock<Duration>,
-    /// The files of the port for Redis clients. The handle reloads them, and the driver reports their dates.
+    /// The files of the port for Redis clients. The handle reloads them, and the driver reports
+    /// their dates.
     pub(crate) redis_files: OnceLock<Arc<dyn PortFiles>>,
     /// The latencies of Redis clients, and the number of their connections.
     pub(crate) redis_load: Arc<Mutex<(diskeyval_proto::internal::Latencies, usize)>>,
@@ -109,7 +111,8 @@ struct State<R> {
     stopping: bool,
     /// Only the ends of leases are admitted, and the request to stop.
     is_retired: bool,
-    /// Whether the driver may be waiting. Only then does a request cost the system call that wakes it.
+    /// Whether the driver may be waiting. Only then does a request cost the system call that wakes
+    /// it.
     asleep: bool,
     end: Option<StopReason>,
     /// How many leases were requested.
@@ -193,7 +196,10 @@ impl<R: Requester> Inbox<R> {
             (Some(end), _) => Err(end.refusal()),
             (None, InboxMessage::Request { request, .. })
                 if state.is_retired
-                    && !matches!(request, Request::EndLease { .. } | Request::Unlock(..) | Request::Stop) =>
+                    && !matches!(
+                        request,
+                        Request::EndLease { .. } | Request::Unlock(..) | Request::Stop
+                    ) =>
             {
                 Err(Refusal::Stopped)
             }
@@ -210,7 +216,8 @@ impl<R: Requester> Inbox<R> {
         }
     }
 
-    /// Removes the requests that fulfil a condition before the driver has taken them, and returns their receivers.
+    /// Removes the requests that fulfil a condition before the driver has taken them, and returns
+    /// their receivers.
     pub(crate) fn withdraw(&self, is_withdrawn: impl Fn(&Request, &R) -> bool) -> Vec<R> {
         let (mut state, mut withdrawn) = (self.lock(), Vec::new());
         state.admission.end();
@@ -231,7 +238,8 @@ impl<R: Requester> Inbox<R> {
         withdrawn
     }
 
-    /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers answers.
+    /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers
+    /// answers.
     pub(crate) fn postpone(&self, ask: InboxMessage<R>) {
         let mut state = self.lock();
         if state.end.is_none() {
@@ -270,19 +278,22 @@ impl<R: Requester> Inbox<R> {
         }
     }
 
-    /// Returns the function that ends the driver's wait, for threads that have something else for it than a message.
+    /// Returns the function that ends the driver's wait, for threads that have something else for
+    /// it than a message.
     pub(crate) fn waker(&self) -> Arc<dyn Fn() + Send + Sync> {
         self.wake.clone()
     }
 
-    /// Marks the driver as waiting. Returns false if a request is there already: then it must not wait.
+    /// Marks the driver as waiting. Returns false if a request is there already: then it must not
+    /// wait.
     pub fn may_wait(&self) -> bool {
         let mut state = self.lock();
         state.asleep = state.messages.is_empty();
         state.asleep
     }
 
-    /// Marks the driver as awake, without a turn. It must call [`may_wait`](Inbox::may_wait) before its next wait.
+    /// Marks the driver as awake, without a turn. It must call [`may_wait`](Inbox::may_wait) before
+    /// its next wait.
     pub fn end_wait(&self) {
         self.lock().asleep = false;
     }
@@ -292,7 +303,8 @@ impl<R: Requester> Inbox<R> {
         self.lock().clock = Some(clock);
     }
 
-    /// Takes all messages, and returns the arrival time of the first. `buffer` must be empty; its memory is reused.
+    /// Takes all messages, and returns the arrival time of the first. `buffer` must be empty; its
+    /// memory is reused.
     pub(crate) fn take(&self, buffer: &mut Vec<InboxMessage<R>>) -> Option<Instant> {
         let mut state = self.lock();
         state.asleep = false;
@@ -384,7 +396,8 @@ impl Admission {
         }
     }
 
-    /// Admits a request. Only writes and reads are refused: stopping, for example, is always possible.
+    /// Admits a request. Only writes and reads are refused: stopping, for example, is always
+    /// possible.
     ///
     /// # Errors
     /// [`Refusal::Overloaded`]: too much waits already.
@@ -484,7 +497,11 @@ mod tests {
         (limits.max_writes, limits.max_reads, limits.max_write_bytes) = (1, 2, 1000);
         let (inbox, _) = inbox(&limits);
         let first = write(&inbox, 2000);
-        assert_eq!(first.try_recv(), Err(TryRecvError::Empty), "a first one is the engine's to judge");
+        assert_eq!(
+            first.try_recv(),
+            Err(TryRecvError::Empty),
+            "a first one is the engine's to judge"
+        );
         let overloaded = |limit| Ok(Refusal::Overloaded { limit });
         assert_eq!(write(&inbox, 1).try_recv(), overloaded("maxWriteBytes"));
         let read = || ask(&inbox, Request::Get { key: bytes::Bytes::new(), read: Read::Local });
@@ -509,7 +526,9 @@ mod tests {
         for more in [true, true, false, false, true] {
             inbox.listen(more);
         }
-        let sent = taken(&inbox).into_iter().map(|ask| matches!(ask, InboxMessage::Listen { changes: true }));
+        let sent = taken(&inbox)
+            .into_iter()
+            .map(|ask| matches!(ask, InboxMessage::Listen { changes: true }));
         assert!(sent.eq([true, false, true]));
     }
 }

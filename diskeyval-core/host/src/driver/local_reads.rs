@@ -1,12 +1,15 @@
-//! The keys that a driver publishes between its turns, so that the threads of a program can read them without waking it.
+//! The keys that a driver publishes between its turns, so that the threads of a program can read
+//! them without waking it.
 //!
-//! Neither side ever waits for the other. A thread that finds no keys asks the driver, which is awake then. A driver that finds a
-//! thread still reading goes on, and leaves the keys marked as outdated.
+//! Neither side ever waits for the other. A thread that finds no keys asks the driver, which is
+//! awake then. A driver that finds a thread still reading goes on, and leaves the keys marked as
+//! outdated.
 //!
-//! An inline callback runs on the thread of the driver, and cannot ask it. So that thread has the state while it delivers answers.
+//! An inline callback runs on the thread of the driver, and cannot ask it. So that thread has the
+//! state while it delivers answers.
 //!
-//! The keys are withdrawn for each turn. If they stayed published, each write would copy its leaf, and with a
-//! lock, a preempted reader would stall the node.
+//! The keys are withdrawn for each turn. If they stayed published, each write would copy its leaf,
+//! and with a lock, a preempted reader would stall the node.
 
 use std::cell::RefCell;
 use std::ptr;
@@ -17,7 +20,8 @@ use diskeyval_proto::{Answer, Instant, Metrics, Read, Request, Versioned};
 use crate::sync::{AtomicBool, AtomicU64, Ordering, RwLock, thread_local};
 
 thread_local! {
-    /// The node whose answers this thread delivers, by the address of its [`LocalReads`], and its state.
+    /// The node whose answers this thread delivers, by the address of its [`LocalReads`], and its
+    /// state.
     static DELIVERING: RefCell<Option<(usize, LocalState)>> = const { RefCell::new(None) };
 }
 
@@ -41,7 +45,8 @@ pub(crate) struct LocalReads {
 }
 
 impl LocalReads {
-    /// Returns the value of a key, or `None` if the driver has to answer. `now` reads the clock of the engine.
+    /// Returns the value of a key, or `None` if the driver has to answer. `now` reads the clock of
+    /// the engine.
     #[inline]
     pub(crate) fn get(
         &self,
@@ -55,9 +60,12 @@ impl LocalReads {
             return None;
         }
         let reader = self.reader.try_read().ok()?;
-        // The read takes effect here. The clock is read later, so a lease that holds then has held here, too.
-        let found =
-            reader.as_ref().filter(|_| self.is_current.load(Ordering::SeqCst))?.get(key, read, now)?;
+        // The read takes effect here. The clock is read later, so a lease that holds then has held
+        // here, too.
+        let found = reader
+            .as_ref()
+            .filter(|_| self.is_current.load(Ordering::SeqCst))?
+            .get(key, read, now)?;
         if read == Read::Lease {
             self.lease_reads.fetch_add(1, Ordering::Relaxed);
         }
@@ -72,7 +80,11 @@ impl LocalReads {
     /// Answers a local read, if this thread is delivering the answers of the node.
     pub(crate) fn answer_callback(&self, request: &Request) -> Option<Answer> {
         DELIVERING.with_borrow(|delivering| {
-            delivering.as_ref().filter(|(node, _)| *node == ptr::from_ref(self).addr())?.1.answer(request)
+            delivering
+                .as_ref()
+                .filter(|(node, _)| *node == ptr::from_ref(self).addr())?
+                .1
+                .answer(request)
         })
     }
 
@@ -138,8 +150,10 @@ mod tests {
 
     #[test]
     fn a_thread_that_is_still_reading_delays_no_turn_and_causes_no_stale_read() {
-        let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
-        let (mut engine, reads) = (Engine::open(settings, Seed::from_u64(1)), LocalReads::default());
+        let settings =
+            Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+        let (mut engine, reads) =
+            (Engine::open(settings, Seed::from_u64(1)), LocalReads::default());
         let value = || Some(reads.get(b"k", Read::Local, || Instant::ZERO)??.value);
         assert_eq!(value(), None, "the driver answers the first read");
         set(&mut engine, "old");

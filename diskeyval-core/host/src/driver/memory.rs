@@ -22,17 +22,22 @@ pub(crate) fn with_memory(limits: &Limits) -> Limits {
     limits
 }
 
-/// Returns the least of the limits of cgroups, the resource limits and the memory of the machine, as far as they are known.
+/// Returns the least of the limits of cgroups, the resource limits and the memory of the machine,
+/// as far as they are known.
 fn process_limit() -> Option<usize> {
     // The crate `sysinfo` misses limits of cgroups.
-    let least = cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
+    let least =
+        cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
 }
 
 #[cfg(all(unix, not(target_os = "openbsd")))]
 fn resource_limit() -> Option<u64> {
     use rustix::process::{Resource, getrlimit};
-    [Resource::Data, Resource::As].into_iter().filter_map(|resource| getrlimit(resource).current).min()
+    [Resource::Data, Resource::As]
+        .into_iter()
+        .filter_map(|resource| getrlimit(resource).current)
+        .min()
 }
 
 #[cfg(not(all(unix, not(target_os = "openbsd"))))]
@@ -53,13 +58,15 @@ fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     tightest_cgroup(read).map(|(limit, _)| limit)
 }
 
-/// Returns the least limit of the cgroup of this process and of the groups above it, in version 1 or 2, with its file.
+/// Returns the least limit of the cgroup of this process and of the groups above it, in version 1
+/// or 2, with its file.
 ///
 /// A container may see the path of its group on the host, but has that group mounted as the root.
 fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathBuf)> {
     let mut limits: Vec<(u64, PathBuf)> = Vec::new();
     for line in read(Path::new("/proc/self/cgroup"))?.lines() {
-        let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(':'))
+        let Some((controllers, group)) =
+            line.split_once(':').and_then(|(_, rest)| rest.split_once(':'))
         else {
             continue;
         };
@@ -71,12 +78,14 @@ fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathB
             _ => continue,
         };
         let groups = Path::new(group.trim_start_matches('/')).ancestors();
-        let files =
-            groups.flat_map(|group| names.iter().map(move |name| Path::new(root).join(group).join(name)));
-        // The innermost group shows the limits of all above it. For each `memory.stat`, old kernels walk all groups below.
+        let files = groups
+            .flat_map(|group| names.iter().map(move |name| Path::new(root).join(group).join(name)));
+        // The innermost group shows the limits of all above it. For each `memory.stat`, old kernels
+        // walk all groups below.
         let mut is_innermost = true;
         for file in files {
-            let limit = if is_innermost { limit_in(&file, &read) } else { own_limit_in(&file, &read) };
+            let limit =
+                if is_innermost { limit_in(&file, &read) } else { own_limit_in(&file, &read) };
             is_innermost &= limit.is_none();
             limits.extend(limit.map(|limit| (limit, file)));
         }
@@ -90,12 +99,18 @@ fn own_limit_in(file: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<u
     read(file)?.trim().parse().ok()
 }
 
-/// Returns the limit in a file of a cgroup. Version 1 also shows the limit of the groups above, which a container cannot see.
+/// Returns the limit in a file of a cgroup. Version 1 also shows the limit of the groups above,
+/// which a container cannot see.
 fn limit_in(file: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     let own = own_limit_in(file, &read)?;
-    let stat =
-        file.ends_with("memory.limit_in_bytes").then(|| read(&file.with_file_name("memory.stat"))).flatten();
-    Some(stat.and_then(|stat| field(&stat, "hierarchical_memory_limit ")).map_or(own, |above| own.min(above)))
+    let stat = file
+        .ends_with("memory.limit_in_bytes")
+        .then(|| read(&file.with_file_name("memory.stat")))
+        .flatten();
+    Some(
+        stat.and_then(|stat| field(&stat, "hierarchical_memory_limit "))
+            .map_or(own, |above| own.min(above)),
+    )
 }
 
 #[cfg(test)]
@@ -121,7 +136,8 @@ mod tests {
 
     #[test]
     fn a_container_has_its_cgroup_at_the_root() {
-        let second = [("/proc/self/cgroup", "0::/\n"), ("/sys/fs/cgroup/memory.max", "1073741824\n")];
+        let second =
+            [("/proc/self/cgroup", "0::/\n"), ("/sys/fs/cgroup/memory.max", "1073741824\n")];
         assert_eq!(cgroup_limit(files(&second)), Some(1 << 30));
         let first = [
             ("/proc/self/cgroup", "5:cpu,cpuacct:/docker/ab\n4:memory:/docker/ab\n"),
@@ -142,7 +158,10 @@ mod tests {
             ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"),
         ]);
         let read = |path: &Path| {
-            assert!(!path.ends_with("memory.stat") || path.ends_with("app/memory.stat"), "{path:?}");
+            assert!(
+                !path.ends_with("memory.stat") || path.ends_with("app/memory.stat"),
+                "{path:?}"
+            );
             nested(path)
         };
         assert_eq!(

@@ -1,4 +1,5 @@
-//! The state of a node that a program can read without asking the engine, and why the node has ended.
+//! The state of a node that a program can read without asking the engine, and why the node has
+//! ended.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +8,8 @@ use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, St
 
 use crate::clock::TimeSource;
 
-/// The state that a driver publishes after each turn. Each method that changes it returns whether waiters must be woken.
+/// The state that a driver publishes after each turn. Each method that changes it returns whether
+/// waiters must be woken.
 #[derive(Clone, Debug, Default)]
 pub struct NodeState {
     /// The leader, if one is known.
@@ -41,7 +43,10 @@ impl NodeState {
         metrics: Metrics,
     ) -> bool {
         self.metrics = metrics;
-        if self.leader.as_ref() == leader && self.is_leader == is_leader && self.is_member == is_member {
+        if self.leader.as_ref() == leader
+            && self.is_leader == is_leader
+            && self.is_member == is_member
+        {
             return false;
         }
         self.leader = leader.cloned();
@@ -56,7 +61,12 @@ impl NodeState {
     }
 
     /// Notes until when a lease is valid; `None` if it has ended.
-    pub(crate) fn lease(&mut self, handle: u64, valid_until: Option<Instant>, clock: &TimeSource) -> bool {
+    pub(crate) fn lease(
+        &mut self,
+        handle: u64,
+        valid_until: Option<Instant>,
+        clock: &TimeSource,
+    ) -> bool {
         self.clock = clock.clone();
         match valid_until {
             Some(valid_until) => _ = self.leases.insert(handle, valid_until),
@@ -106,8 +116,8 @@ impl NodeState {
         self.ended().or_else(|| (!self.is_settling).then_some(Ok(())))
     }
 
-    /// Returns success once this node has read its directory, or why it cannot. `None` means: wait. Other errors are
-    /// reported by the running node.
+    /// Returns success once this node has read its directory, or why it cannot. `None` means: wait.
+    /// Other errors are reported by the running node.
     pub fn open_or_end(&self) -> Option<Result<(), StorageFault>> {
         match &self.end {
             Some(StopReason::Halted(Fault::Storage(fault))) => Some(Err(fault.clone())),

@@ -8,12 +8,14 @@ use diskeyval_proto::internal::options::{Given, apply, values, variables::name_o
 use diskeyval_proto::{Config, ConfigError, Discovery};
 use serde_json::Value;
 
-/// Returns the names of the variables that had an effect when they were read, and no longer have it.
+/// Returns the names of the variables that had an effect when they were read, and no longer have
+/// it.
 pub(super) fn overridden_variables(config: &Config) -> BTreeSet<String> {
     let given = config.variables().given();
     let mut as_read = Config::new(Discovery::DRAWN_ID).expect("the id is valid");
     apply(&mut as_read, &given);
-    let overridden = given.iter().filter(|one| is_in_force(one, &as_read) && !is_in_force(one, config));
+    let overridden =
+        given.iter().filter(|one| is_in_force(one, &as_read) && !is_in_force(one, config));
     overridden.map(|one| name_of(one.option.name())).collect()
 }
 
@@ -21,7 +23,8 @@ fn is_in_force(option: &Given, config: &Config) -> bool {
     is_applied(option, config) && !is_off_in_vain(option, config)
 }
 
-/// Returns `true` for a switch that is given as `false`, but is on in a configuration. Such a value never turns anything off.
+/// Returns `true` for a switch that is given as `false`, but is on in a configuration. Such a value
+/// never turns anything off.
 pub fn is_off_in_vain(option: &Given, config: &Config) -> bool {
     let is_off = option.option.value().is_none() && values::switch(&option.value) == Ok(false);
     match option.option.name() {
@@ -40,11 +43,14 @@ pub fn check_switches(given: &[Given], config: &Config) -> Result<(), ConfigErro
     for one in given.iter().filter(|one| !config.alone && is_off_in_vain(one, config)) {
         let danger = match one.option.name() {
             "bootstrap" => "nodes whose volumes are missing would start an empty cluster",
-            "temporary" if config.persistence.is_none() => "the data would be lost when this node stops",
+            "temporary" if config.persistence.is_none() => {
+                "the data would be lost when this node stops"
+            }
             _ => continue,
         };
         let why = format!(
-            "it is false, but the file or the program turns it on, so {danger}: remove one of the two"
+            "it is false, but the file or the program turns it on, so {danger}: remove one of the \
+             two"
         );
         return Err(ConfigError::BadVariable { name: one.spell(one.option.name()), why });
     }
@@ -84,9 +90,14 @@ mod tests {
                 ("DISKEYVAL_REDIS_TLS", "true"),
                 ("DISKEYVAL_TEMPORARY", "false"),
             ];
-            Vec::from_iter(overridden_variables(&code(Config::from_variables(variables).expect("valid"))))
+            Vec::from_iter(overridden_variables(&code(
+                Config::from_variables(variables).expect("valid"),
+            )))
         };
-        assert_eq!(overridden(|config| config.persist_by_default("data").control("socket")), [""; 0]);
+        assert_eq!(
+            overridden(|config| config.persist_by_default("data").control("socket")),
+            [""; 0]
+        );
         assert_eq!(overridden(|config| config.persist("/volume")), [""; 0]);
         assert_eq!(
             overridden(|config| config.persist("data").secret("two")),

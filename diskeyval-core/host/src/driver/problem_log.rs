@@ -1,6 +1,7 @@
 //! Logs when each [problem](problems) of a node begins and ends.
 //!
-//! Starts and rollouts pass through states that are problems if they last, so a problem is logged only after some time.
+//! Starts and rollouts pass through states that are problems if they last, so a problem is logged
+//! only after some time.
 
 use std::time::Duration;
 
@@ -15,16 +16,19 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// A problem is logged once it has lasted so long.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The same for a problem that a start, a stop or a change of the members can explain. A first bootstrap takes up to 40 s.
+/// The same for a problem that a start, a stop or a change of the members can explain. A first
+/// bootstrap takes up to 40 s.
 const PATIENCE_AFTER_CHANGE: Duration = Duration::from_secs(60);
 
-/// A problem has ended once it has been absent for so long. One that comes and goes faster counts as lasting.
+/// A problem has ended once it has been absent for so long. One that comes and goes faster counts
+/// as lasting.
 const ABSENCE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]
 pub(super) struct ProblemLog {
     known: Vec<Known>,
-    /// When the last orderly change was noticed. `None`: there was one since the last check, such as the start of this node.
+    /// When the last orderly change was noticed. `None`: there was one since the last check, such
+    /// as the start of this node.
     changed_at: Option<Instant>,
 }
 
@@ -99,7 +103,9 @@ impl ProblemLog {
         let ended = self.known.extract_if(.., |known| now.since(known.seen_at) >= ABSENCE);
         let ended = ended.filter(|known| known.is_logged);
         lines.extend(
-            ended.map(|known| Line::Ended(known.problem, known.seen_at.since(known.began) + INTERVAL)),
+            ended.map(|known| {
+                Line::Ended(known.problem, known.seen_at.since(known.began) + INTERVAL)
+            }),
         );
         lines
     }
@@ -112,9 +118,10 @@ fn due_at(kind: ProblemKind, began: Instant, changed_at: Instant) -> Instant {
         ProblemKind::QuotaFull | ProblemKind::FullDisk => began,
         // It has lasted for a minute already.
         ProblemKind::UnfinishedRotation => began,
-        ProblemKind::TwoClusters | ProblemKind::SlowDisk | ProblemKind::Machine | ProblemKind::QuotaNear => {
-            began + PATIENCE
-        }
+        ProblemKind::TwoClusters
+        | ProblemKind::SlowDisk
+        | ProblemKind::Machine
+        | ProblemKind::QuotaNear => began + PATIENCE,
         ProblemKind::NoQuorum
         | ProblemKind::NotServing
         | ProblemKind::MemberDown
@@ -122,11 +129,14 @@ fn due_at(kind: ProblemKind, began: Instant, changed_at: Instant) -> Instant {
         | ProblemKind::TooFewVoters
         | ProblemKind::MajorityInZone
         | ProblemKind::MajorityOnMachine
-        | ProblemKind::Discovery => (began + PATIENCE).max(began.min(changed_at) + PATIENCE_AFTER_CHANGE),
+        | ProblemKind::Discovery => {
+            (began + PATIENCE).max(began.min(changed_at) + PATIENCE_AFTER_CHANGE)
+        }
     }
 }
 
-/// Returns `true` if one kind of problem takes the place of another in the list, which therefore has not ended.
+/// Returns `true` if one kind of problem takes the place of another in the list, which therefore
+/// has not ended.
 fn hides(one: ProblemKind, other: ProblemKind) -> bool {
     use ProblemKind::{
         Discovery, MajorityInZone, MajorityOnMachine, MemberDown, MemberLags, NoQuorum, NotServing,
@@ -174,7 +184,8 @@ mod tests {
 
     #[test]
     fn a_start_a_restart_of_a_peer_and_an_election_are_not_logged() {
-        let problems = [(NoQuorum, 0..40), (NotServing, 0..45), (MemberDown, 100..150), (NoQuorum, 250..253)];
+        let problems =
+            [(NoQuorum, 0..40), (NotServing, 0..45), (MemberDown, 100..150), (NoQuorum, 250..253)];
         assert_eq!(logged(&problems, &[100]), [""; 0]);
     }
 
@@ -191,12 +202,16 @@ mod tests {
     fn changes_delay_a_warning_by_a_minute_at_most_and_only_if_they_can_explain_it() {
         let changes: Vec<u64> = (0..300).collect();
         let problems = [(MemberDown, 100..300), (TwoClusters, 100..300), (QuotaFull, 100..300)];
-        assert_eq!(logged(&problems, &changes), ["100: quota_full", "105: two_clusters", "160: member_down"]);
+        assert_eq!(
+            logged(&problems, &changes),
+            ["100: quota_full", "105: two_clusters", "160: member_down"]
+        );
     }
 
     #[test]
     fn a_problem_that_comes_and_goes_counts_as_one() {
-        let problems: Vec<_> = (50..60).map(|round| (MemberDown, 2 * round..2 * round + 1)).collect();
+        let problems: Vec<_> =
+            (50..60).map(|round| (MemberDown, 2 * round..2 * round + 1)).collect();
         assert_eq!(logged(&problems, &[]), ["106: member_down", "121: no member_down after 19s"]);
     }
 

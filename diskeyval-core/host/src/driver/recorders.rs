@@ -1,4 +1,5 @@
-//! The recorders of a running node, and the threads that write their files. The node never waits for these threads.
+//! The recorders of a running node, and the threads that write their files. The node never waits
+//! for these threads.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -9,7 +10,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
-use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc};
+use diskeyval_proto::record::{
+    Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc,
+};
 use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
 
 use crate::clock::{Clock, since_1970};
@@ -24,7 +27,8 @@ use crate::log::{self, info, warn};
 use crate::sync::lock;
 use crate::threads::spawn_thread;
 
-/// The minimum time between two flight recordings that a node saves by itself, and the number of files that it keeps.
+/// The minimum time between two flight recordings that a node saves by itself, and the number of
+/// files that it keeps.
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(3600);
 const MAX_FLIGHT_FILES: usize = 5;
 const FLIGHT_EXTENSION: &str = "flight";
@@ -51,7 +55,8 @@ impl FlightHandle {
         self.clock.clone()
     }
 
-    /// Returns the flight recording; `None` if the node has no recorder. Blocks until the current turn has ended.
+    /// Returns the flight recording; `None` if the node has no recorder. Blocks until the current
+    /// turn has ended.
     pub(crate) fn recording(&self, why: &str) -> Option<FlightRecording> {
         lock(&self.recorder)
             .as_mut()
@@ -77,7 +82,8 @@ pub struct Recorders {
     threads: WriterThreads,
 }
 
-/// Tracks the writer threads: each holds a sender of this channel until it ends. The mutex only keeps a driver `Sync`.
+/// Tracks the writer threads: each holds a sender of this channel until it ends. The mutex only
+/// keeps a driver `Sync`.
 #[derive(Debug)]
 struct WriterThreads(Sender<()>, Mutex<Receiver<()>>);
 
@@ -127,8 +133,8 @@ impl PendingRecordings {
 }
 
 impl Recorders {
-    /// Creates the recorders that a configuration asks for, and the file of a full recording. Flight recordings are saved in
-    /// `directory`. May block.
+    /// Creates the recorders that a configuration asks for, and the file of a full recording.
+    /// Flight recordings are saved in `directory`. May block.
     ///
     /// # Errors
     /// The file of the full recording cannot be created.
@@ -140,19 +146,23 @@ impl Recorders {
     ) -> Result<Recorders, StartError> {
         let mut recorders = Recorders::none(config.node_id.clone());
         let now = recorders.flight.clock.now();
-        *lock(&recorders.flight.recorder) = FlightRecorder::new(settings, seed, now).map(Flight::new);
+        *lock(&recorders.flight.recorder) =
+            FlightRecorder::new(settings, seed, now).map(Flight::new);
         recorders.directory = directory.map(|directory| directory.shared().clone());
         if let Some(dir) = &config.record {
             let (recorder, start) = FullRecorder::new(settings, seed);
-            let (file, path) = create(Path::new(dir), &config.node_id, &start).map_err(|source| {
-                let why = format!(
-                    "{dir}: {}; name a directory that this user can write to",
-                    io_error_text(&source)
-                );
-                StartError::io("begin the full recording", io::Error::new(source.kind(), why))
-            })?;
+            let (file, path) =
+                create(Path::new(dir), &config.node_id, &start).map_err(|source| {
+                    let why = format!(
+                        "{dir}: {}; name a directory that this user can write to",
+                        io_error_text(&source)
+                    );
+                    StartError::io("begin the full recording", io::Error::new(source.kind(), why))
+                })?;
             info!(target: log::RECORDERS, node = %config.node_id, path = %path.display(), "a full recording is written: it has keys and values");
-            recorders.record_to(recorder, file).map_err(|source| StartError::io("start a thread", source))?;
+            recorders
+                .record_to(recorder, file)
+                .map_err(|source| StartError::io("start a thread", source))?;
         }
         Ok(recorders)
     }
@@ -204,7 +214,8 @@ impl Recorders {
         recorder: FullRecorder,
         mut file: impl io::Write + Send + 'static,
     ) -> io::Result<()> {
-        let ((chunks, received), queued_bytes) = (channel::<Vec<u8>>(), Arc::<AtomicUsize>::default());
+        let ((chunks, received), queued_bytes) =
+            (channel::<Vec<u8>>(), Arc::<AtomicUsize>::default());
         let (node, queued) = (self.node.clone(), queued_bytes.clone());
         self.spawn(move || {
             let mut packed = Vec::new();
@@ -225,7 +236,11 @@ impl Recorders {
     }
 
     /// Begins a turn. `first_request_at` is the arrival time of its oldest request.
-    pub(crate) fn begin(&mut self, now: Instant, first_request_at: Option<Instant>) -> TurnRecorder<'_> {
+    pub(crate) fn begin(
+        &mut self,
+        now: Instant,
+        first_request_at: Option<Instant>,
+    ) -> TurnRecorder<'_> {
         let mut flight = lock(&self.flight.recorder);
         if let Some(flight) = flight.as_mut().map(Flight::recorder) {
             flight.worked(self.worked);
@@ -239,8 +254,8 @@ impl Recorders {
         TurnRecorder { flight, full: &mut self.full }
     }
 
-    /// Ends a turn after its effects, and passes recorded data to the writer threads. A node that is not open writes nothing to its
-    /// directory.
+    /// Ends a turn after its effects, and passes recorded data to the writer threads. A node that
+    /// is not open writes nothing to its directory.
     pub(crate) fn after_turn(&mut self, engine: &Engine, is_open: bool) {
         self.full.end(engine);
         let alarm = lock(&self.flight.recorder).as_mut().map(Flight::recorder).and_then(|flight| {
@@ -264,7 +279,8 @@ impl Recorders {
     /// Writes the flight recording to the data directory, unless one was written lately.
     #[cold]
     fn save(&mut self, alarm: Alarm) {
-        let is_early = self.saved_at.is_some_and(|at| self.turn_began.since(at) < MIN_SAVE_INTERVAL);
+        let is_early =
+            self.saved_at.is_some_and(|at| self.turn_began.since(at) < MIN_SAVE_INTERVAL);
         let Some(directory) = self.directory.clone().filter(|_| !is_early) else { return };
         let Some(recording) = self.flight.recording(&alarm.to_string()) else { return };
         self.saved_at = Some(self.turn_began);
@@ -279,7 +295,8 @@ impl Recorders {
         }
     }
 
-    /// Writes the flight recording to the data directory, so that a restart does not lose what led to it.
+    /// Writes the flight recording to the data directory, so that a restart does not lose what led
+    /// to it.
     fn save_at_stop(&self) {
         let Some(directory) = self.directory.clone() else { return };
         let Some(recording) = self.flight.recording("the node has stopped") else { return };
@@ -337,7 +354,8 @@ impl TurnRecorder<'_> {
         self.full.effect(effect);
     }
 
-    /// Notes the role of the node now, before the program learns of a change and asks for the recording.
+    /// Notes the role of the node now, before the program learns of a change and asks for the
+    /// recording.
     pub(crate) fn note_state(&mut self, engine: &Engine) {
         self.flight.iter_mut().for_each(|flight| flight.recorder().end(engine));
     }
@@ -363,9 +381,12 @@ fn create(dir: &Path, node: &NodeId, start: &[u8]) -> io::Result<(File, PathBuf)
     }
 }
 
-/// Writes a flight recording to a directory and deletes the oldest there. Returns `None` if one is from the last hour: a node that
-/// halts again and again keeps the first.
-fn save_flight_file(directory: &OpenDirectory, recording: &FlightRecording) -> io::Result<Option<PathBuf>> {
+/// Writes a flight recording to a directory and deletes the oldest there. Returns `None` if one is
+/// from the last hour: a node that halts again and again keeps the first.
+fn save_flight_file(
+    directory: &OpenDirectory,
+    recording: &FlightRecording,
+) -> io::Result<Option<PathBuf>> {
     let (run, now) = (recording.run(), Duration::from_micros(recording.taken().1));
     let name_at = |time| format!("{}-{}.{FLIGHT_EXTENSION}", run.node, timestamp(time));
     let name = name_at(now);
@@ -386,11 +407,16 @@ fn save_flight_file(directory: &OpenDirectory, recording: &FlightRecording) -> i
         .and_then(|()| file.sync_all())
         .inspect_err(|_| _ = directory.remove(&name))?;
     existing.small_sort();
-    existing.iter().rev().skip(MAX_FLIGHT_FILES - 1).try_for_each(|oldest| directory.remove(oldest))?;
+    existing
+        .iter()
+        .rev()
+        .skip(MAX_FLIGHT_FILES - 1)
+        .try_for_each(|oldest| directory.remove(oldest))?;
     Ok(Some(directory.path().join(name)))
 }
 
-/// Writes the recording of a stop to a directory, and keeps that of the stop before. A stop does not wait for an fsync.
+/// Writes the recording of a stop to a directory, and keeps that of the stop before. A stop does
+/// not wait for an fsync.
 fn save_stop_file(directory: &OpenDirectory, recording: &FlightRecording) -> io::Result<()> {
     let name = |end: &str| format!("{}-{end}", recording.run().node);
     let (unfinished, last) = (name("stop.unfinished"), name("stop.flight"));

@@ -20,8 +20,9 @@ use crate::net::secret::readable_secret_warning;
 use crate::net::sockets::{bind_first, resolve};
 
 /// The number of connections that may wait to be accepted, if the operating system allows that many
-/// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections fills
-/// between two turns of a node. TCP then delays all others for seconds, including those of members.
+/// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections
+/// fills between two turns of a node. TCP then delays all others for seconds, including those of
+/// members.
 #[cfg(unix)]
 const PEER_BACKLOG: i32 = 4096;
 
@@ -78,7 +79,8 @@ pub fn client_name(cert: &str) -> Result<String, String> {
     match of_certificate(own) {
         Ok(Identity::Client(name)) => Ok(name),
         Ok(Identity::Node(node)) => Err(format!(
-            "it is the certificate of the node {node}: a client has one of its own (`diskeyval certs --client NAME`)"
+            "it is the certificate of the node {node}: a client has one of its own (`diskeyval \
+             certs --client NAME`)"
         )),
         Err(error) => Err(error.to_string()),
     }
@@ -105,8 +107,9 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
     bound.map_err(|source| StartError::Bind { address: address.clone(), source })
 }
 
-/// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
-/// listener, and the memory of the process, to the configuration, and extends the queue of the listener. May block.
+/// Checks everything that can be wrong, and locks the directory. Writes the real port and address
+/// of the listener, and the memory of the process, to the configuration, and extends the queue of
+/// the listener. May block.
 ///
 /// # Errors
 /// The configuration is invalid, or the directory cannot be used.
@@ -114,8 +117,9 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     // The listener works already. If its queue cannot be extended, it stays as it was.
     #[cfg(unix)]
     let _ = rustix::net::listen(listener, PEER_BACKLOG);
-    let local_addr =
-        listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
+    let local_addr = listener
+        .local_addr()
+        .map_err(|source| StartError::io("ask for the address of a socket", source))?;
     super::directories::check(config)?;
     super::overrides::check_switches(&config.variables().given(), config)?;
     for name in super::overrides::overridden_variables(config) {
@@ -138,7 +142,8 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
         config.host = local_addr.ip().to_string();
     }
     choose_id(config)?;
-    for warning in std::mem::take(config.warnings_mut()).into_iter().chain(config.likely_mistakes()) {
+    for warning in std::mem::take(config.warnings_mut()).into_iter().chain(config.likely_mistakes())
+    {
         warn!(target: log::START, node = %config.node_id, "{warning}");
     }
     if let Some(discovery) = &mut config.discovery {
@@ -153,7 +158,8 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     let (renewal, policy) = Renewal::begin(config)?;
     let seed = seed()?;
     // This is last, since it creates a directory, and everything before can fail without a trace.
-    let directory = config.persistence.as_ref().map(|kept| Directory::open(&kept.dir)).transpose()?;
+    let directory =
+        config.persistence.as_ref().map(|kept| Directory::open(&kept.dir)).transpose()?;
     log_start(config);
     Ok(PreparedNode { settings, policy, renewal, seed, local_addr, directory })
 }
@@ -184,8 +190,11 @@ fn host_name() -> Option<String> {
     let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
     #[cfg(not(unix))]
     let name = std::env::var("COMPUTERNAME").ok()?;
-    let name: String =
-        name.chars().filter(|char| char.is_ascii_alphanumeric() || "._-".contains(*char)).take(63).collect();
+    let name: String = name
+        .chars()
+        .filter(|char| char.is_ascii_alphanumeric() || "._-".contains(*char))
+        .take(63)
+        .collect();
     (!name.is_empty()).then_some(name)
 }
 
@@ -200,7 +209,10 @@ mod link_local {
     fn a_link_local_address_without_interface_is_refused_for_listening_and_dialling() {
         let config = Config::new("n1").expect("a name").listen("fe80::1", 0);
         let refused = bind(&config).expect_err("it has no interface");
-        assert!(matches!(&refused, StartError::Config(ConfigError::BadAddress { .. })), "{refused:?}");
+        assert!(
+            matches!(&refused, StartError::Config(ConfigError::BadAddress { .. })),
+            "{refused:?}"
+        );
         assert!(refused.to_string().contains("[fe80::1%eth0]"), "{refused}");
         // The addresses of members that others have added were not checked here.
         let invalid = io::Error::from(io::ErrorKind::InvalidInput);
@@ -258,8 +270,11 @@ mod tests {
         let at = listener.local_addr().expect("an address");
         // This fails because there is no certificate, which does not matter here.
         assert!(
-            prepare(&listener, &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port()))
-                .is_err()
+            prepare(
+                &listener,
+                &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port())
+            )
+            .is_err()
         );
         assert!(!fill_backlog(at, 512).is_empty());
     }

@@ -1,5 +1,5 @@
-//! The loop body of every adapter: one turn of the engine, and its effects. A thread, a task or a loop of the program
-//! runs it.
+//! The loop body of every adapter: one turn of the engine, and its effects. A thread, a task or a
+//! loop of the program runs it.
 //!
 //! ```text
 //! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
@@ -15,12 +15,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
-    AnswerExt, Begun, Caller, EngineExt, Latencies, Measured, RequestExt, SettingsExt, StatusExt, Tally,
+    AnswerExt, Begun, Caller, EngineExt, Latencies, Measured, RequestExt, SettingsExt, StatusExt,
+    Tally,
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect, Error,
-    Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
+    Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect,
+    Error, Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
 };
 
 pub use self::driven::Driven;
@@ -41,7 +42,8 @@ use crate::net::loopback::Loopback;
 use crate::net::renewal::{ExpiryWarnings, expired};
 use crate::troubles::Trouble;
 
-/// The longest time between two checks whether a certificate expires soon. Each check of problems includes one.
+/// The longest time between two checks whether a certificate expires soon. Each check of problems
+/// includes one.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The pause before postponed requests are sent.
@@ -58,13 +60,21 @@ pub trait Adapter {
     /// The inputs for the next turn, in the order of their arrival.
     fn inputs(&mut self) -> &mut Vec<Input>;
 
-    /// Closes the connections that have timed out at `now`. Must not receive anything, since that input would be newer than `now`.
+    /// Closes the connections that have timed out at `now`. Must not receive anything, since that
+    /// input would be newer than `now`.
     fn expire(&mut self, now: Instant) {
         let _ = now;
     }
 
     /// Performs an [`Effect::Dial`].
-    fn dial(&mut self, dial: DialId, peer: NodeId, address: Address, within: Duration, now: Instant);
+    fn dial(
+        &mut self,
+        dial: DialId,
+        peer: NodeId,
+        address: Address,
+        within: Duration,
+        now: Instant,
+    );
 
     /// Performs an [`Effect::Send`].
     fn send(&mut self, to: ConnId, bytes: bytes::Bytes);
@@ -75,11 +85,12 @@ pub trait Adapter {
     /// Performs an [`Effect::Disk`].
     fn disk(&mut self, op: OpId, what: DiskOp);
 
-    /// Ends the effects of a turn: buffered disk operations and messages leave now, the disk first, since it takes longest.
+    /// Ends the effects of a turn: buffered disk operations and messages leave now, the disk first,
+    /// since it takes longest.
     fn flush(&mut self);
 
-    /// Uses other certificates from now on. Connections that close for this reason are reported as more
-    /// [`inputs`](Adapter::inputs).
+    /// Uses other certificates from now on. Connections that close for this reason are reported as
+    /// more [`inputs`](Adapter::inputs).
     fn renew(&mut self, policy: &Policy);
 
     /// Returns the expiry dates of the certificates in use.
@@ -135,7 +146,8 @@ pub struct Turns<R> {
     /// The fsyncs in progress.
     syncs: Vec<(OpId, Begun)>,
     latencies: Latencies,
-    /// The requests that this turn has answered. They are counted after the program has its answers.
+    /// The requests that this turn has answered. They are counted after the program has its
+    /// answers.
     ended: Vec<Begun>,
     /// How long the engine may take to stop.
     stop_timeout: Duration,
@@ -190,9 +202,9 @@ impl<R: Requester> Turns<R> {
         let engine = engine.into();
         let recorders = Recorders::none(node.clone());
         Turns {
-            memory: engine
-                .as_node()
-                .and_then(|node| MemoryGauge::new(node.memory_bytes()?, node.is_memory_configured())),
+            memory: engine.as_node().and_then(|node| {
+                MemoryGauge::new(node.memory_bytes()?, node.is_memory_configured())
+            }),
             event_log: EventLog::new(node.clone()),
             resolver: None,
             time: TimeSource::System(recorders.clock().clone()),
@@ -210,7 +222,8 @@ impl<R: Requester> Turns<R> {
             syncs: Vec::new(),
             latencies: Latencies::default(),
             ended: Vec::new(),
-            // The engine stops within an election timeout, which is at most twice the configured one, after its handover.
+            // The engine stops within an election timeout, which is at most twice the configured
+            // one, after its handover.
             stop_timeout: diskeyval_proto::internal::HANDOVER_LIMIT
                 + election_timeout * 2
                 + Duration::from_secs(1),
@@ -224,7 +237,8 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Shows every turn to the recorders of a node, and watches its directory and the size of its volume. Call this before the first turn.
+    /// Shows every turn to the recorders of a node, and watches its directory and the size of its
+    /// volume. Call this before the first turn.
     #[must_use]
     pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
         Turns {
@@ -235,7 +249,8 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Returns the flight recorder, for [`NodeShared::with_flight`](crate::NodeShared::with_flight).
+    /// Returns the flight recorder, for
+    /// [`NodeShared::with_flight`](crate::NodeShared::with_flight).
     pub fn flight(&self) -> Option<FlightHandle> {
         self.recorders.flight()
     }
@@ -245,7 +260,8 @@ impl<R: Requester> Turns<R> {
         self.recorders.clock()
     }
 
-    /// Returns how long the adapter may wait for something to arrive. `own` is its own next deadline.
+    /// Returns how long the adapter may wait for something to arrive. `own` is its own next
+    /// deadline.
     pub fn max_wait(&self, own: Option<Instant>) -> Duration {
         // Heartbeats usually cause enough turns for the check of problems.
         let check = self.engine.as_node().map(|_| self.check_problems_at + problem_log::INTERVAL);
@@ -257,12 +273,13 @@ impl<R: Requester> Turns<R> {
             return Instant::ZERO;
         }
         let engine = self.engine.deadline();
-        let others = engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
+        let others =
+            engine.into_iter().chain(own).chain(self.stop_by).chain(self.recorders.deadline());
         others.chain(self.resume_at).fold(self.check_expiry_at, Instant::min)
     }
 
-    /// Runs one turn of the engine and performs its effects. The adapter has collected everything that arrived.
-    /// Returns why the node has ended, once it has.
+    /// Runs one turn of the engine and performs its effects. The adapter has collected everything
+    /// that arrived. Returns why the node has ended, once it has.
     pub fn turn(&mut self, adapter: &mut impl Adapter<Reply = R>) -> Option<StopReason> {
         self.observed_turn(adapter, &mut ())
     }
@@ -274,8 +291,9 @@ impl<R: Requester> Turns<R> {
         witness: &mut impl Witness,
     ) -> Option<StopReason> {
         let first_request_at = adapter.inbox().take(&mut self.messages);
-        // Everything of this turn has been received by now. This is the one place where the engine's
-        // time is taken: a reading from before the reception could make an old lease look young.
+        // Everything of this turn has been received by now. This is the one place where the
+        // engine's time is taken: a reading from before the reception could make an old lease look
+        // young.
         let now = self.time.now();
         adapter.expire(now);
         let is_node = self.engine.as_node().is_some();
@@ -315,7 +333,10 @@ impl<R: Requester> Turns<R> {
             }
         }
         if !self.messages.is_empty() {
-            self.dropped_writes.take().into_iter().for_each(|ticket| feed(Input::Dropped { ticket }));
+            self.dropped_writes
+                .take()
+                .into_iter()
+                .for_each(|ticket| feed(Input::Dropped { ticket }));
         }
         for ask in self.messages.drain(..) {
             let input = match ask {
@@ -332,8 +353,9 @@ impl<R: Requester> Turns<R> {
                 InboxMessage::Retire => {
                     // Writes get their answers within their time limits.
                     let reads = self.tickets.extract_if(|outstanding| !outstanding.has_effect);
-                    self.answers
-                        .extend(reads.map(|read| (read.reply, Err(StopReason::Stopped.refusal().into()))));
+                    self.answers.extend(
+                        reads.map(|read| (read.reply, Err(StopReason::Stopped.refusal().into()))),
+                    );
                     continue;
                 }
                 InboxMessage::Listen { changes } => Input::Listen { changes },
@@ -351,8 +373,12 @@ impl<R: Requester> Turns<R> {
                     }
                     let is_dropped = matches!(
                         request,
-                        Request::Write(_) | Request::Batch(_) | Request::Init | Request::InitFrom { .. }
-                    ) && reply.report_drop(self.tickets.next(), &self.dropped_writes);
+                        Request::Write(_)
+                            | Request::Batch(_)
+                            | Request::Init
+                            | Request::InitFrom { .. }
+                    ) && reply
+                        .report_drop(self.tickets.next(), &self.dropped_writes);
                     let begun = if reply.is_measured() {
                         request.begin(first_request_at.unwrap_or(now))
                     } else {
@@ -379,7 +405,11 @@ impl<R: Requester> Turns<R> {
         }
         if self.opening != Opening::Done {
             self.opening = if disk_answered { Opening::MayBeDone } else { Opening::Reading };
-            feed(Input::Ask { ticket: Self::OWN, request: Request::Status, budget: Duration::ZERO });
+            feed(Input::Ask {
+                ticket: Self::OWN,
+                request: Request::Status,
+                budget: Duration::ZERO,
+            });
         }
         let mut end = None;
         let mut has_watches = false;
@@ -401,8 +431,9 @@ impl<R: Requester> Turns<R> {
                 }
                 Effect::Answer { ticket, answer } if ticket == Self::OWN => {
                     // A node that has halted reports its end instead.
-                    let is_open =
-                        |standing: &Standing| !matches!(standing, Standing::Opening | Standing::Halted(_));
+                    let is_open = |standing: &Standing| {
+                        !matches!(standing, Standing::Opening | Standing::Halted(_))
+                    };
                     if matches!(&answer, Answer::Status(status) if is_open(&status.standing)) {
                         self.opening = Opening::Done;
                         adapter.publish(NodeState::open);
@@ -418,7 +449,8 @@ impl<R: Requester> Turns<R> {
                             redis.map(|files| files.certificates()).unwrap_or_default();
                         status.latencies_mut().add(&mut self.latencies, now);
                         let (name, tally) = (self.node.to_string(), self.own);
-                        let (of_redis, connections) = &mut *crate::sync::lock(&adapter.inbox().redis_load);
+                        let (of_redis, connections) =
+                            &mut *crate::sync::lock(&adapter.inbox().redis_load);
                         status.latencies_mut().add(of_redis, now);
                         status.activity_mut().connections[2] = *connections;
                         if let Some(directory) = &self.directory {
@@ -428,7 +460,8 @@ impl<R: Requester> Turns<R> {
                         // A remote client gets the status of its node.
                         if is_node {
                             add_troubles(status, adapter, self.directory.as_deref());
-                        } else if let Some(expired) = status.certificates.as_ref().and_then(expired) {
+                        } else if let Some(expired) = status.certificates.as_ref().and_then(expired)
+                        {
                             status.add_trouble(&expired);
                         }
                         status.callers_mut().push(Caller { kind: "local", name, tally });
@@ -484,7 +517,8 @@ impl<R: Requester> Turns<R> {
             self.check_expiry(adapter, now);
         }
         if has_watches {
-            // When the deletion of a lock's key returns, a holder in the same process knows of the loss already.
+            // When the deletion of a lock's key returns, a holder in the same process knows of the
+            // loss already.
             let is_watch = |(_, answer): &mut Answered<R>| matches!(answer, Ok(Answer::Watched(_)));
             let watches: Vec<_> = self.answers.extract_if(.., is_watch).collect();
             self.answers.splice(..0, watches);
@@ -518,8 +552,8 @@ impl<R: Requester> Turns<R> {
         end
     }
 
-    /// Begins what a node does beside its engine, in its first turn. Only settings from [`prepare`](crate::prepare) have a
-    /// listener, so a simulated node resolves no names.
+    /// Begins what a node does beside its engine, in its first turn. Only settings from
+    /// [`prepare`](crate::prepare) have a listener, so a simulated node resolves no names.
     #[cold]
     fn begin_duties(&mut self, inbox: &Inbox<R>, now: Instant) {
         self.started_at = Some(self.time.date_of(now));
@@ -543,7 +577,9 @@ impl<R: Requester> Turns<R> {
         if self.check_expiry_at <= now {
             self.check_expiry_at = now + EXPIRY_INTERVAL;
         }
-        self.events.extend(self.expiry_warnings.due(&adapter.certificates(), &adapter.client_certificates()));
+        self.events.extend(
+            self.expiry_warnings.due(&adapter.certificates(), &adapter.client_certificates()),
+        );
     }
 
     #[cold]
@@ -556,8 +592,8 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Reports to the program: first the published state, then events, then answers, so that a program that has an answer
-    /// also sees the rest.
+    /// Reports to the program: first the published state, then events, then answers, so that a
+    /// program that has an answer also sees the rest.
     fn report(&mut self, adapter: &mut impl Adapter<Reply = R>) {
         let engine = &self.engine;
         let mut metrics = engine.metrics();
@@ -569,7 +605,8 @@ impl<R: Requester> Turns<R> {
             self.event_log.note(event);
         }
         let node = engine.as_node().filter(|_| !self.answers.is_empty());
-        let _delivering = node.map(|node| adapter.inbox().local_reads.begin_delivery(node.local_state()));
+        let _delivering =
+            node.map(|node| adapter.inbox().local_reads.begin_delivery(node.local_state()));
         adapter.deliver(&self.events, &mut self.answers);
         self.events.clear();
     }
@@ -585,7 +622,11 @@ impl<R: Requester> Turns<R> {
             }
         }
         for Outstanding { reply, has_effect, .. } in self.tickets.all() {
-            let error = if has_effect { Error::Unknown(end.doubt()) } else { Error::Refused(end.refusal()) };
+            let error = if has_effect {
+                Error::Unknown(end.doubt())
+            } else {
+                Error::Refused(end.refusal())
+            };
             answers.push((reply, Err(error)));
         }
         adapter.deliver(&self.events, &mut answers);
@@ -597,7 +638,8 @@ impl<R: Requester> Turns<R> {
     }
 }
 
-/// Adds the troubles that the engine does not see to its status. The log and `health` both use this, so they agree.
+/// Adds the troubles that the engine does not see to its status. The log and `health` both use
+/// this, so they agree.
 fn add_troubles(status: &mut Status, adapter: &impl Adapter, directory: Option<&DataDirectory>) {
     if let Some(loopback) = adapter.loopback() {
         loopback.add_to_status(status);

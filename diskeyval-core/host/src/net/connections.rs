@@ -1,5 +1,5 @@
-//! The table of all connections to nodes and remote clients. It turns the reports of an adapter into inputs
-//! of the engine, and decides when a connection has to end. It has no socket.
+//! The table of all connections to nodes and remote clients. It turns the reports of an adapter
+//! into inputs of the engine, and decides when a connection has to end. It has no socket.
 //!
 //! ```text
 //! admission.rs: accepted ─────────────────┐
@@ -21,8 +21,8 @@ use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::{BuildIdHasher, client_certificates};
 use diskeyval_proto::tls::{self, ChainEnd, Policy};
 use diskeyval_proto::{
-    CertificateStatus, Certificates, CloseReason, ConnId, DialError, Input, Instant, Limits, Metrics, NodeId,
-    Origin,
+    CertificateStatus, Certificates, CloseReason, ConnId, DialError, Input, Instant, Limits,
+    Metrics, NodeId, Origin,
 };
 
 use self::admission::Admission;
@@ -74,11 +74,12 @@ enum Stage {
     Dialling(Box<Dial>),
     Handshake {
         has_begun: bool,
-        /// Why the file descriptors suffice only for a member. The certificate tells whether this is one.
+        /// Why the file descriptors suffice only for a member. The certificate tells whether this
+        /// is one.
         refusal_of_clients: Option<String>,
     },
-    /// The engine knows the connection. The end of the peer's chain is kept, since finding it can take checks
-    /// of signatures.
+    /// The engine knows the connection. The end of the peer's chain is kept, since finding it can
+    /// take checks of signatures.
     Open(Box<(Peer, Option<ChainEnd>)>),
     Closing,
 }
@@ -112,8 +113,8 @@ impl Connections {
         }
     }
 
-    /// Takes the reports of the adapter. The clock is read afterwards, so that no input is newer than the
-    /// time of its turn.
+    /// Takes the reports of the adapter. The clock is read afterwards, so that no input is newer
+    /// than the time of its turn.
     pub fn collect(&mut self, io: &mut dyn Io) {
         io.collect(&mut self.reports);
     }
@@ -154,12 +155,14 @@ impl Connections {
         }
     }
 
-    /// Uses new certificates from now on. Ends the handshakes with the old ones, and the connections of peers
-    /// that are no longer trusted.
+    /// Uses new certificates from now on. Ends the handshakes with the old ones, and the
+    /// connections of peers that are no longer trusted.
     pub fn renew(&mut self, io: &mut dyn Io, policy: &Policy) {
         self.policy = policy.clone();
         for conn in self.ids() {
-            let Some(Connection { origin, remote, stage, .. }) = self.table.get_mut(&conn) else { continue };
+            let Some(Connection { origin, remote, stage, .. }) = self.table.get_mut(&conn) else {
+                continue;
+            };
             match stage {
                 Stage::Dialling(_) | Stage::Handshake { .. } if remote.is_some() => {
                     self.give_up(
@@ -171,7 +174,9 @@ impl Connections {
                 Stage::Open(open) => {
                     let (Peer { who, certificates }, end) = &mut **open;
                     *end = policy.end_of(who.clone(), certificates);
-                    if let Err(error) = policy.check_peer(Some(certificates), *origin != Origin::Accepted) {
+                    if let Err(error) =
+                        policy.check_peer(Some(certificates), *origin != Origin::Accepted)
+                    {
                         let why = CloseReason::Broken(tls::explain(&error));
                         self.close(io, conn, &why);
                         self.inputs.push(Input::Closed { conn, why });
@@ -231,8 +236,12 @@ impl Connections {
     fn handle(&mut self, io: &mut dyn Io, Report { conn, what }: Report) {
         let Some(connection) = self.table.get_mut(&conn) else { return };
         match (what, &mut connection.stage) {
-            (Happened::Received(bytes), Stage::Open(_)) => self.inputs.push(Input::Received { conn, bytes }),
-            (Happened::Drained(bytes), Stage::Open(_)) => self.inputs.push(Input::Drained { conn, bytes }),
+            (Happened::Received(bytes), Stage::Open(_)) => {
+                self.inputs.push(Input::Received { conn, bytes })
+            }
+            (Happened::Drained(bytes), Stage::Open(_)) => {
+                self.inputs.push(Input::Drained { conn, bytes })
+            }
             (Happened::Handshaking, Stage::Handshake { has_begun, .. }) => *has_begun = true,
             (Happened::Handshaking, Stage::Dialling(_)) => {
                 let stage = Stage::Handshake { has_begun: true, refusal_of_clients: None };
@@ -261,7 +270,8 @@ impl Connections {
                 Stage::Handshake { refusal_of_clients: Some(why), .. },
             ) => why.clone(),
             (Ok(peer), _) => {
-                let (who, end) = (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
+                let (who, end) =
+                    (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
                 debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who, "a connection is \
                     open");
                 self.inputs.push(Input::Opened { conn, who, origin: *origin });
@@ -278,18 +288,25 @@ impl Connections {
     #[cold]
     fn end(&mut self, io: &mut dyn Io, conn: ConnId, result: io::Result<()>) {
         let error = result.err();
-        let tls_error = error.as_ref().and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
+        let tls_error =
+            error.as_ref().and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
         let socket_error = error.as_ref().filter(|error| error.kind() != ErrorKind::UnexpectedEof);
         match &self.table[&conn].stage {
             Stage::Dialling(_) => {
-                return self.attempt_has_failed(io, conn, &error.unwrap_or(ErrorKind::UnexpectedEof.into()));
+                return self.attempt_has_failed(
+                    io,
+                    conn,
+                    &error.unwrap_or(ErrorKind::UnexpectedEof.into()),
+                );
             }
             // Load balancers check a port in this way, so it is no refusal.
             Stage::Handshake { has_begun: false, .. } if tls_error.is_none() => {}
             Stage::Handshake { .. } => {
                 let why = match (tls_error, socket_error) {
                     (Some(error), _) => tls::explain(error),
-                    (None, Some(error)) => format!("the connection broke during the handshake: {error}"),
+                    (None, Some(error)) => {
+                        format!("the connection broke during the handshake: {error}")
+                    }
                     (None, None) => "the other end hung up during the handshake".into(),
                 };
                 self.refuse(conn, why);
@@ -298,7 +315,9 @@ impl Connections {
                 let why = match (tls_error, socket_error) {
                     (Some(error), _) => tls::explain(error),
                     (None, Some(error)) => error.to_string(),
-                    (None, None) if error.is_some() => "the other end is gone without a word".into(),
+                    (None, None) if error.is_some() => {
+                        "the other end is gone without a word".into()
+                    }
                     (None, None) => "the other end closed it".into(),
                 };
                 self.inputs.push(Input::Closed { conn, why: CloseReason::Broken(why) });
@@ -337,7 +356,8 @@ impl Connections {
         }
     }
 
-    /// Removes a connection that is not open yet. If the engine has dialled it, the engine learns why.
+    /// Removes a connection that is not open yet. If the engine has dialled it, the engine learns
+    /// why.
     fn give_up(&mut self, io: &mut dyn Io, conn: ConnId, why: DialError) {
         if let Some(Connection { origin: Origin::Dialled(dial), .. }) = self.remove(io, conn) {
             self.inputs.push(Input::DialFailed { dial, why });

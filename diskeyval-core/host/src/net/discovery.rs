@@ -20,7 +20,8 @@ use crate::threads::spawn_thread;
 
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Gives a node with discovery its id, unless it has one: that in its directory, or a new one. May block.
+/// Gives a node with discovery its id, unless it has one: that in its directory, or a new one. May
+/// block.
 ///
 /// The engine stores the id before it accepts a connection.
 ///
@@ -62,7 +63,8 @@ struct Changes {
 }
 
 impl Resolver {
-    /// Starts the thread of a node that listens at `own`. `wake` is called when the answers have changed.
+    /// Starts the thread of a node that listens at `own`. `wake` is called when the answers have
+    /// changed.
     pub(crate) fn start(
         node: &NodeId,
         names: Vec<Address>,
@@ -79,8 +81,10 @@ impl Resolver {
                 if known.as_ref() != Some(&found) {
                     let (addresses, trouble) = known.insert(found).clone();
                     let own = own_address(&addresses, advertised.as_ref(), own, source_towards);
-                    *lock(&changes.requests) =
-                        Some([Request::OwnAddress(own), Request::Discovered { addresses, trouble }]);
+                    *lock(&changes.requests) = Some([
+                        Request::OwnAddress(own),
+                        Request::Discovered { addresses, trouble },
+                    ]);
                     changes.are_new.store(true, Ordering::Release);
                     wake();
                 }
@@ -112,22 +116,25 @@ fn resolve_all(
     for name in names {
         match resolve(name) {
             Ok(answers) => {
-                found
-                    .extend(of_routed_family(of_own_family(without_loopback(answers), own), &source_towards));
+                found.extend(of_routed_family(
+                    of_own_family(without_loopback(answers), own),
+                    &source_towards,
+                ));
             }
             Err(error) => {
                 let (host, error) = (name.host(), io_error_text(&error));
                 trouble = Some(format!(
-                    "the name {host} does not resolve ({error}): it must list every replica, also those that \
-                     are not ready"
+                    "the name {host} does not resolve ({error}): it must list every replica, also \
+                     those that are not ready"
                 ));
             }
         }
     }
-    // On Debian and Ubuntu, the name of a machine is 127.0.1.1 on that machine. The other replicas must not
-    // get that address.
-    let is_own_alias =
-        |address: &SocketAddr| is_loopback(address) && address.port() == own.port() && !is_loopback(&own);
+    // On Debian and Ubuntu, the name of a machine is 127.0.1.1 on that machine. The other replicas
+    // must not get that address.
+    let is_own_alias = |address: &SocketAddr| {
+        is_loopback(address) && address.port() == own.port() && !is_loopback(&own)
+    };
     let has_remote = found.iter().any(|address| !is_loopback(address));
     if found.iter().any(is_own_alias) && (has_remote || trouble.is_some()) {
         found.retain(|address| !is_own_alias(address));
@@ -143,20 +150,25 @@ fn resolve_all(
     (addresses, trouble)
 }
 
-/// Returns the address at which the listed replicas reach this one. Replicas on other machines get no
-/// loopback address.
+/// Returns the address at which the listed replicas reach this one. Replicas on other machines get
+/// no loopback address.
 fn own_address(
     listed: &[Address],
     advertised: Option<&Address>,
     own: SocketAddr,
     source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
 ) -> Option<Address> {
-    let listed =
-        without_loopback(listed.iter().filter_map(|address| address.to_string().parse().ok()).collect());
-    let ip = if own.ip().is_unspecified() { listed.iter().find_map(source_towards) } else { Some(own.ip()) };
+    let listed = without_loopback(
+        listed.iter().filter_map(|address| address.to_string().parse().ok()).collect(),
+    );
+    let ip = if own.ip().is_unspecified() {
+        listed.iter().find_map(source_towards)
+    } else {
+        Some(own.ip())
+    };
     let address = advertised.cloned().or_else(|| address_of(&SocketAddr::new(ip?, own.port())))?;
-    let is_local =
-        address.host() == "localhost" || address.to_string().parse().is_ok_and(|at| is_loopback(&at));
+    let is_local = address.host() == "localhost"
+        || address.to_string().parse().is_ok_and(|at| is_loopback(&at));
     (!is_local || listed.first().is_some_and(is_loopback)).then_some(address)
 }
 
@@ -177,14 +189,15 @@ pub(crate) fn without_loopback(answers: Vec<SocketAddr>) -> Vec<SocketAddr> {
     prefer(answers, |address| !is_loopback(address))
 }
 
-/// Of a name with both families, keeps the one on which this node listens. The other replicas listen in the
-/// same way, so their addresses of the other family would look like replicas that are down.
+/// Of a name with both families, keeps the one on which this node listens. The other replicas
+/// listen in the same way, so their addresses of the other family would look like replicas that are
+/// down.
 fn of_own_family(answers: Vec<SocketAddr>, own: SocketAddr) -> Vec<SocketAddr> {
     prefer(answers, |address| own.ip() == Ipv6Addr::UNSPECIFIED || is_v4(address) == is_v4(&own))
 }
 
-/// Of a name with both families, drops the one in which this machine has no route to any address, as when
-/// IPv6 is off. A single address without a route stays, since it may be a member.
+/// Of a name with both families, drops the one in which this machine has no route to any address,
+/// as when IPv6 is off. A single address without a route stays, since it may be a member.
 fn of_routed_family(
     answers: Vec<SocketAddr>,
     source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
@@ -192,8 +205,9 @@ fn of_routed_family(
     if answers.iter().all(is_v4) || !answers.iter().any(is_v4) {
         return answers;
     }
-    let is_routed =
-        |v4| answers.iter().any(|address| is_v4(address) == v4 && source_towards(address).is_some());
+    let is_routed = |v4| {
+        answers.iter().any(|address| is_v4(address) == v4 && source_towards(address).is_some())
+    };
     let (has_v4, has_v6) = (is_routed(true), is_routed(false));
     prefer(answers, |address| if is_v4(address) { has_v4 } else { has_v6 })
 }
@@ -212,7 +226,9 @@ fn source_towards(other: &SocketAddr) -> Option<IpAddr> {
 
 fn address_of(found: &SocketAddr) -> Option<Address> {
     let host = match found {
-        SocketAddr::V6(found) if found.scope_id() != 0 => format!("{}%{}", found.ip(), found.scope_id()),
+        SocketAddr::V6(found) if found.scope_id() != 0 => {
+            format!("{}%{}", found.ip(), found.scope_id())
+        }
         _ => found.ip().to_canonical().to_string(),
     };
     Address::new(&host, found.port()).ok()
@@ -222,8 +238,8 @@ fn address_of(found: &SocketAddr) -> Option<Address> {
 mod tests {
     use super::*;
 
-    /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|` between the
-    /// names.
+    /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|`
+    /// between the names.
     fn found(listens: &str, answers: &str) -> String {
         found_without(listens, answers, "")
     }
@@ -231,14 +247,16 @@ mod tests {
     /// The same, on a machine that has no route to some hosts.
     fn found_without(listens: &str, answers: &str, unrouted: &str) -> String {
         let answers: Vec<&str> = answers.split('|').collect();
-        let names: Vec<_> =
-            (0..answers.len()).map(|nth| Address::new(&format!("h{nth}"), 1).expect("a name")).collect();
+        let names: Vec<_> = (0..answers.len())
+            .map(|nth| Address::new(&format!("h{nth}"), 1).expect("a name"))
+            .collect();
         let at = |host: &str| SocketAddr::new(host.parse().expect(host), 1);
-        let resolve =
-            |name: &Address| match answers[names.iter().position(|one| one == name).expect("a name")] {
-                "" => Err(io::ErrorKind::NotFound.into()),
-                hosts => Ok(hosts.split(' ').map(at).collect()),
-            };
+        let resolve = |name: &Address| match answers
+            [names.iter().position(|one| one == name).expect("a name")]
+        {
+            "" => Err(io::ErrorKind::NotFound.into()),
+            hosts => Ok(hosts.split(' ').map(at).collect()),
+        };
         let is_routed = |to: &SocketAddr| unrouted.split_whitespace().all(|host| at(host) != *to);
         let source = |to: &SocketAddr| "10.0.0.9".parse().ok().filter(|_| is_routed(to));
         let (addresses, trouble) = resolve_all(&names, at(listens), resolve, source);
@@ -268,7 +286,8 @@ mod tests {
 
     #[test]
     fn a_family_without_any_route_is_ignored_but_no_single_address() {
-        let (both, all) = ("10.0.0.1 fd00::1 10.0.0.2 fd00::2", "10.0.0.1 10.0.0.2 fd00::1 fd00::2");
+        let (both, all) =
+            ("10.0.0.1 fd00::1 10.0.0.2 fd00::2", "10.0.0.1 10.0.0.2 fd00::1 fd00::2");
         assert_eq!(found_without("::", both, "fd00::1 fd00::2"), "10.0.0.1 10.0.0.2");
         assert_eq!(found_without("::", both, "10.0.0.1 10.0.0.2"), "fd00::1 fd00::2");
         assert_eq!(found_without("::", both, "fd00::1 fd00::2 10.0.0.2"), "10.0.0.1 10.0.0.2");
@@ -296,7 +315,8 @@ mod tests {
             ("127.0.0.1:1 10.0.0.1:1", "", "127.0.0.2:2", ""),
             ("10.0.0.1:1", "localhost:3", "[::]:2", ""),
         ] {
-            let listed: Vec<Address> = listed.split(' ').map(|one| one.parse().expect(one)).collect();
+            let listed: Vec<Address> =
+                listed.split(' ').map(|one| one.parse().expect(one)).collect();
             let own = own_address(
                 &listed,
                 advertised.parse().ok().as_ref(),

@@ -1,10 +1,11 @@
-//! The file descriptors of this process. Files and connections share them. Without any, a node can neither
-//! create the next file of its log nor connect to other members, so each kind of connection leaves a reserve
-//! for the more important kinds.
+//! The file descriptors of this process. Files and connections share them. Without any, a node can
+//! neither create the next file of its log nor connect to other members, so each kind of connection
+//! leaves a reserve for the more important kinds.
 
 use std::io;
 
-/// The kind of an inbound connection. The more important kinds may use more of the file descriptors.
+/// The kind of an inbound connection. The more important kinds may use more of the file
+/// descriptors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConnectionKind {
     /// A program that uses the keys.
@@ -15,8 +16,8 @@ pub enum ConnectionKind {
     Operator,
 }
 
-/// The number of file descriptors reserved for the files of nodes, and again for each more important kind of
-/// connection.
+/// The number of file descriptors reserved for the files of nodes, and again for each more
+/// important kind of connection.
 #[cfg(unix)]
 const RESERVED: u64 = 32;
 
@@ -25,13 +26,17 @@ const RESERVED: u64 = 32;
 /// # Errors
 /// `EMFILE`, as if no file descriptors were left.
 #[cfg(unix)]
-pub fn check_file_limit(connection: &impl std::os::fd::AsFd, kind: ConnectionKind) -> io::Result<()> {
+pub fn check_file_limit(
+    connection: &impl std::os::fd::AsFd,
+    kind: ConnectionKind,
+) -> io::Result<()> {
     use std::os::fd::AsRawFd;
 
     let Some(limit) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current else {
         return Ok(());
     };
-    // The system assigns the lowest free number, so all lower ones are in use, for whatever purpose.
+    // The system assigns the lowest free number, so all lower ones are in use, for whatever
+    // purpose.
     let used = u64::try_from(connection.as_fd().as_raw_fd()).unwrap_or_default();
     if used < available(limit, kind) { Ok(()) } else { Err(rustix::io::Errno::MFILE.into()) }
 }
@@ -56,12 +61,12 @@ fn available(limit: u64, kind: ConnectionKind) -> u64 {
     limit - reserves * RESERVED.min(limit / 8)
 }
 
-/// Lets this process open as many files as it may: raises the soft limit (`ulimit -n`, often 1024) to the
-/// hard one. Returns the limit in force, or `None` if there is none.
+/// Lets this process open as many files as it may: raises the soft limit (`ulimit -n`, often 1024)
+/// to the hard one. Returns the limit in force, or `None` if there is none.
 ///
-/// Each connection counts as a file. The command `diskeyval` does this at its start. A node in a program of
-/// yours does not, since the limit belongs to the process: call this in `main` if you expect many
-/// connections. Programs that use `select` cannot.
+/// Each connection counts as a file. The command `diskeyval` does this at its start. A node in a
+/// program of yours does not, since the limit belongs to the process: call this in `main` if you
+/// expect many connections. Programs that use `select` cannot.
 #[doc(alias = "ulimit")]
 #[doc(alias = "RLIMIT_NOFILE")]
 pub fn raise_file_limit() -> Option<u64> {
@@ -88,7 +93,9 @@ mod tests {
 
     #[test]
     fn each_kind_of_connection_leaves_a_reserve_for_the_more_important_ones() {
-        for (limit, max) in [(1024, [928, 960, 992]), (200, [125, 150, 175]), (8, [5, 6, 7]), (0, [0; 3])] {
+        for (limit, max) in
+            [(1024, [928, 960, 992]), (200, [125, 150, 175]), (8, [5, 6, 7]), (0, [0; 3])]
+        {
             let kinds = [ConnectionKind::Program, ConnectionKind::Member, ConnectionKind::Operator];
             assert_eq!(kinds.map(|kind| available(limit, kind)), max, "{limit}");
         }

@@ -1,5 +1,5 @@
-//! Decides which inbound TLS handshake gives way to a new one. Work that has begun is finished first: if each
-//! new connection cut the oldest, a node with little CPU would finish none.
+//! Decides which inbound TLS handshake gives way to a new one. Work that has begun is finished
+//! first: if each new connection cut the oldest, a node with little CPU would finish none.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -56,9 +56,15 @@ impl Handshakes {
         self.began.keys().next().copied()
     }
 
-    /// Decides about the next connection. Those from the number `unread` on were accepted in this turn.
-    /// `is_under_way` says whether a connection has sent a whole TLS hello, and has not failed since.
-    pub(super) fn room(&self, now: Instant, unread: ConnId, is_under_way: impl Fn(ConnId) -> bool) -> Room {
+    /// Decides about the next connection. Those from the number `unread` on were accepted in this
+    /// turn. `is_under_way` says whether a connection has sent a whole TLS hello, and has not
+    /// failed since.
+    pub(super) fn room(
+        &self,
+        now: Instant,
+        unread: ConnId,
+        is_under_way: impl Fn(ConnId) -> bool,
+    ) -> Room {
         if self.began.len() < self.max {
             return Room::Free;
         }

@@ -1,5 +1,5 @@
-//! Counts and logs inbound connections that end before the engine knows of them. `troubles.rs` decides
-//! counters and levels.
+//! Counts and logs inbound connections that end before the engine knows of them. `troubles.rs`
+//! decides counters and levels.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -43,14 +43,14 @@ impl InboundConnections {
         self.max_strangers
     }
 
-    /// Returns how many inbound connections there may be. If one more arrives, the oldest that is already
-    /// closing is dropped.
+    /// Returns how many inbound connections there may be. If one more arrives, the oldest that is
+    /// already closing is dropped.
     pub fn max_connections(&self) -> usize {
         self.max_connections
     }
 
-    /// Returns whether another connection is accepted if there are `present` inbound ones in any state
-    /// (`maxConnections`).
+    /// Returns whether another connection is accepted if there are `present` inbound ones in any
+    /// state (`maxConnections`).
     pub fn lets_in(&mut self, from: SocketAddr, present: usize) -> bool {
         let has_room = present < self.max_connections;
         if has_room {
@@ -90,11 +90,11 @@ impl InboundConnections {
         );
     }
 
-    /// Counts a connection whose handshake has failed, or whose certificate has no valid name. Such a peer
-    /// tries again and again, so the same error from the same address is logged once.
+    /// Counts a connection whose handshake has failed, or whose certificate has no valid name. Such
+    /// a peer tries again and again, so the same error from the same address is logged once.
     ///
-    /// Do not call this for a connection that ends before its TLS hello, without a TLS error: load balancers
-    /// check a port in that way.
+    /// Do not call this for a connection that ends before its TLS hello, without a TLS error: load
+    /// balancers check a port in that way.
     pub fn refused(&mut self, from: IpAddr, why: String) {
         let is_repeated =
             self.last_refused.as_ref().is_some_and(|(last, text)| *last == from && *text == why);

@@ -1,6 +1,6 @@
-//! Detects a node that listens on the loopback interface while its peers are on other machines. They can
-//! never connect to it, and would only see "connection refused". This happens if the node listens at its host
-//! name, since Debian and Ubuntu assign 127.0.1.1 to that.
+//! Detects a node that listens on the loopback interface while its peers are on other machines.
+//! They can never connect to it, and would only see "connection refused". This happens if the node
+//! listens at its host name, since Debian and Ubuntu assign 127.0.1.1 to that.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,8 +9,8 @@ use diskeyval_proto::{Answer, Config, Error, NodeId, Refusal};
 
 use crate::log::{self, warn};
 
-/// Detects that a node listens only on the loopback interface and dials a peer on another machine. Reports
-/// that once in the log, and then in the status and in refusals.
+/// Detects that a node listens only on the loopback interface and dials a peer on another machine.
+/// Reports that once in the log, and then in the status and in refusals.
 #[derive(Debug, Default)]
 pub struct Loopback {
     /// The node and its address, if only this machine can connect to that, and no other address was
@@ -51,7 +51,8 @@ impl Loopback {
         }
     }
 
-    /// Adds to an answer about the state of the node that peers cannot connect to it, if that is the case.
+    /// Adds to an answer about the state of the node that peers cannot connect to it, if that is
+    /// the case.
     pub fn add_to(&self, answer: &mut Answer) {
         let Some(trouble) = self.trouble() else { return };
         let refusal = match answer {
@@ -78,8 +79,8 @@ impl Loopback {
         let (_, address) =
             self.listens.as_ref().filter(|_| self.has_peers_elsewhere.load(Ordering::Relaxed))?;
         Some(format!(
-            "this node listens on {address}, a loopback address, so its peers on other machines cannot \
-             connect to it: have it listen on an address of its network, or on 0.0.0.0"
+            "this node listens on {address}, a loopback address, so its peers on other machines \
+             cannot connect to it: have it listen on an address of its network, or on 0.0.0.0"
         ))
     }
 }
@@ -120,10 +121,13 @@ mod tests {
         let config = Config::new("n1").expect("a name").listen("host1", 8051);
         let debian = said(&config, "127.0.1.1:8051", &[&["10.0.0.2:8051"]]);
         assert!(debian.contains("127.0.1.1:8051") && debian.contains("0.0.0.0"), "{debian}");
-        assert_ne!(said(&config, "[::1]:1", &[&["127.0.0.1:2"], &["[2001:db8::1]:1", "10.0.0.2:1"]]), "");
+        assert_ne!(
+            said(&config, "[::1]:1", &[&["127.0.0.1:2"], &["[2001:db8::1]:1", "10.0.0.2:1"]]),
+            ""
+        );
         assert_ne!(said(&config, "[::ffff:127.0.0.1]:1", &[&["10.0.0.2:1"]]), "");
-        // All peers are on this machine, or the node listens on all interfaces; and a name with several
-        // addresses may be this machine's own.
+        // All peers are on this machine, or the node listens on all interfaces; and a name with
+        // several addresses may be this machine's own.
         assert_eq!(said(&config, "127.0.0.1:1", &[&["127.0.0.1:2"], &["[::1]:3"], &[]]), "");
         assert_eq!(said(&config, "127.0.0.1:1", &[&["127.0.0.1:2", "10.0.0.2:2"]]), "");
         assert_eq!(said(&config, "127.0.0.1:1", &[&["0.0.0.0:2"]]), "");

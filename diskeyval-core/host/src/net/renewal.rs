@@ -11,7 +11,8 @@ use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::describe_expiry;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Secret, Tls, TlsFiles,
+    CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Secret, Tls,
+    TlsFiles,
 };
 use xxhash_rust::xxh3::Xxh3;
 
@@ -22,7 +23,8 @@ use crate::net::secret::Secrets;
 /// A warning is given when fewer days than these are left.
 const WARNING_DAYS: [i64; 4] = [0, 1, 7, 30];
 
-/// Beyond this number of warnings, those about certificates that are no longer in use are forgotten.
+/// Beyond this number of warnings, those about certificates that are no longer in use are
+/// forgotten.
 const MAX_WARNINGS: usize = 1024;
 
 /// How often the file of a secret is read.
@@ -70,7 +72,14 @@ impl Renewal {
             let (policy, found) = (policy(&secrets.issue(&own)?, &own)?, secrets.hash());
             let secret_file = matches!(secret, Secret::File(_)).then(|| secret.clone());
             return Ok((
-                Renewal { own, files: None, secret_file, hash_in_use: found, found, last_error: None },
+                Renewal {
+                    own,
+                    files: None,
+                    secret_file,
+                    hash_in_use: found,
+                    found,
+                    last_error: None,
+                },
                 policy,
             ));
         }
@@ -94,7 +103,8 @@ impl Renewal {
         ))
     }
 
-    /// Returns how often to call [`look`](Renewal::look), or `None` if the node has no certificate files.
+    /// Returns how often to call [`look`](Renewal::look), or `None` if the node has no certificate
+    /// files.
     #[doc(alias = "poll_interval")]
     pub fn look_every(&self) -> Option<Duration> {
         self.files
@@ -103,8 +113,8 @@ impl Renewal {
             .or(self.secret_file.as_ref().map(|_| SECRET_INTERVAL))
     }
 
-    /// Uses other certificates from now on, and returns the TLS settings for new connections. If the
-    /// certificates are invalid, nothing changes.
+    /// Uses other certificates from now on, and returns the TLS settings for new connections. If
+    /// the certificates are invalid, nothing changes.
     ///
     /// # Errors
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
@@ -115,24 +125,24 @@ impl Renewal {
         Ok(policy)
     }
 
-    /// Reads the certificate files. If their content is not in use yet, uses it and returns the TLS settings
-    /// for new connections; otherwise returns `None`. May block.
+    /// Reads the certificate files. If their content is not in use yet, uses it and returns the TLS
+    /// settings for new connections; otherwise returns `None`. May block.
     ///
     /// # Errors
     /// - [`RenewalError::NoFiles`]: the node has no certificate files.
-    /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been replaced
-    ///   yet. The old certificates stay in use.
+    /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been
+    ///   replaced yet. The old certificates stay in use.
     pub fn reload(&mut self) -> Result<Option<Policy>, RenewalError> {
         let hash_in_use = self.hash_in_use;
         self.load_files_if_changed(hash_in_use)
     }
 
-    /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls: uses their
-    /// content only if it has changed since the last time. May block.
+    /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls:
+    /// uses their content only if it has changed since the last time. May block.
     ///
     /// # Errors
-    /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because files are
-    /// replaced one after the other. The same error is returned once.
+    /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because
+    /// files are replaced one after the other. The same error is returned once.
     pub fn look(&mut self) -> Result<Option<Policy>, RenewalError> {
         let found = self.load_files_if_changed(self.found);
         let Err(error) = &found else { return found };
@@ -144,8 +154,8 @@ impl Renewal {
         if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
-    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next
-    /// good one.
+    /// Describes why a restart would fail: the files cannot be used, from the second failed check
+    /// to the next good one.
     pub(crate) fn problem(&self) -> Option<String> {
         let (error, _) = self.last_error.as_ref().filter(|(_, times)| *times >= 2)?;
         Some(format!("{error}, but a restart would fail"))
@@ -184,7 +194,11 @@ fn read(files: &TlsFiles) -> Result<Tls, ConfigError> {
             }
         })
     };
-    Ok(Tls { cert: part("cert", &files.cert)?, key: part("key", &files.key)?, ca: part("ca", &files.ca)? })
+    Ok(Tls {
+        cert: part("cert", &files.cert)?,
+        key: part("key", &files.key)?,
+        ca: part("ca", &files.ca)?,
+    })
 }
 
 /// Adds the name of the invalid file, if there are files.
@@ -211,43 +225,55 @@ fn hash(tls: &Tls) -> u128 {
     hash.digest128()
 }
 
-/// Describes the certificates that have expired while they are in use: the own chain, those of connected
-/// nodes, and the own CA.
+/// Describes the certificates that have expired while they are in use: the own chain, those of
+/// connected nodes, and the own CA.
 pub(crate) fn expired(certificates: &Certificates) -> Option<String> {
     let own = describe_expiry(&certificates.own.name, &certificates.own)
         .map(|what| format!("{what}, so new connections and a restart would fail: renew it"));
     // The peers often share the intermediate, and one of them is enough to stop a rollout.
     let peer = certificates.peers.iter().find_map(|peer| describe_expiry(&peer.name, peer));
     let peer = peer.map(|what| format!("{what}, so that node cannot connect again: renew it"));
-    let ca = certificates.ca.iter().find_map(|ca| describe_expiry(&format!("the CA {}", ca.name), ca));
-    let ca = ca.map(|what| format!("{what}, which nodes ignore, but other TLS programs do not: replace it"));
+    let ca =
+        certificates.ca.iter().find_map(|ca| describe_expiry(&format!("the CA {}", ca.name), ca));
+    let ca = ca.map(|what| {
+        format!("{what}, which nodes ignore, but other TLS programs do not: replace it")
+    });
     own.or(peer).or(ca)
 }
 
 /// Remembers which warnings about expiring certificates were given.
 #[derive(Debug, Default)]
 pub struct ExpiryWarnings {
-    /// By name and expiry of a certificate: the last threshold in days at which a warning was given.
+    /// By name and expiry of a certificate: the last threshold in days at which a warning was
+    /// given.
     warned: BTreeMap<(String, u64), i64>,
 }
 
 impl ExpiryWarnings {
-    /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30
-    /// days, 7 days and 1 day are left, and one when it has expired. `clients` are the connected remote
-    /// clients.
-    pub fn due(&mut self, certificates: &Certificates, clients: &[CertificateStatus]) -> Vec<Event> {
+    /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when
+    /// less than 30 days, 7 days and 1 day are left, and one when it has expired. `clients` are the
+    /// connected remote clients.
+    pub fn due(
+        &mut self,
+        certificates: &Certificates,
+        clients: &[CertificateStatus],
+    ) -> Vec<Event> {
         let nodes = [&certificates.own].into_iter().chain(&certificates.peers).map(|one| ("", one));
         let cas = certificates.ca.iter().map(|one| ("CA ", one));
         self.due_for(nodes.chain(cas).chain(clients.iter().map(|one| ("client ", one))))
     }
 
-    /// Returns the warnings that are due for all certificates in use, each with the words before its name.
+    /// Returns the warnings that are due for all certificates in use, each with the words before
+    /// its name.
     pub(crate) fn due_for<'c>(
         &mut self,
         certificates: impl Iterator<Item = (&'c str, &'c CertificateStatus)>,
     ) -> Vec<Event> {
-        let mut previous =
-            if self.warned.len() > MAX_WARNINGS { mem::take(&mut self.warned) } else { BTreeMap::new() };
+        let mut previous = if self.warned.len() > MAX_WARNINGS {
+            mem::take(&mut self.warned)
+        } else {
+            BTreeMap::new()
+        };
         let due = |(kind, certificate): (&str, &CertificateStatus)| {
             let CertificateStatus { name, not_after, days_left, intermediate } = certificate;
             let within = WARNING_DAYS.into_iter().find(|days| days_left < days)?;
@@ -296,8 +322,8 @@ impl fmt::Display for RenewalError {
             }
             RenewalError::Bad(error) => write!(f, "{error}; the former certificates stay in force"),
             RenewalError::NoFiles => f.write_str(
-                "this node was given its certificates as text, and has no files to look at: give it others \
-                 by `reload_tls`, or start it with `tlsFiles`",
+                "this node was given its certificates as text, and has no files to look at: give \
+                 it others by `reload_tls`, or start it with `tlsFiles`",
             ),
             RenewalError::Ended(error) => error.fmt(f),
         }
@@ -324,7 +350,11 @@ mod tests {
     }
 
     fn certificates(own: i64, ca: i64, peer: i64) -> Certificates {
-        Certificates { own: one("n1", own), ca: vec![one("CN=ca", ca)], peers: vec![one("n2", peer)] }
+        Certificates {
+            own: one("n1", own),
+            ca: vec![one("CN=ca", ca)],
+            peers: vec![one("n2", peer)],
+        }
     }
 
     #[test]
@@ -428,8 +458,8 @@ mod tests {
         assert!(refused.to_string().contains("cannot read"), "{refused}");
         put("ca", authority.cert_pem());
         assert_eq!(looks(&mut renewal), Ok(false), "it is as it was");
-        // Certificates that were set in another way stay in use until the files change, or a reload is
-        // requested.
+        // Certificates that were set in another way stay in use until the files change, or a reload
+        // is requested.
         let third = issue();
         let text = |issued: &crate::dev::certs::Issued| Tls {
             cert: issued.cert_pem.clone(),

@@ -16,17 +16,20 @@ const MIN_SHARE: Duration = Duration::from_millis(250);
 /// With more remembered addresses than this, the older half is forgotten.
 const MAX_REMEMBERED: usize = 1024;
 
-/// Lists each name several times, which lets the engine of a client dial it again while a dial hangs.
+/// Lists each name several times, which lets the engine of a client dial it again while a dial
+/// hangs.
 pub(crate) fn with_repeated_names(nodes: &[Address]) -> Vec<Address> {
-    let times = |node: &Address| if node.host().parse::<IpAddr>().is_ok() { 1 } else { DIALS_PER_NAME };
+    let times =
+        |node: &Address| if node.host().parse::<IpAddr>().is_ok() { 1 } else { DIALS_PER_NAME };
     nodes.iter().flat_map(|node| vec![node.clone(); times(node)]).collect()
 }
 
 /// Chooses the next address of a dial.
 ///
-/// A peer is one process, so a node keeps the order of the resolver. The name that a client dials may list
-/// many replicas, and one that accepts a connection may not serve. So a client takes the address that it has
-/// not tried for the longest time, and a random one of those that it has never tried.
+/// A peer is one process, so a node keeps the order of the resolver. The name that a client dials
+/// may list many replicas, and one that accepts a connection may not serve. So a client takes the
+/// address that it has not tried for the longest time, and a random one of those that it has never
+/// tried.
 #[derive(Debug)]
 pub(super) struct Rotation {
     is_client: bool,
@@ -42,8 +45,8 @@ impl Rotation {
         Rotation { is_client, tried: HashMap::new(), attempts: 0, random: RandomState::new() }
     }
 
-    /// Takes the next address, and returns it with its share of the time that is `left`, so that an address
-    /// without an answer leaves time for the others. Returns `None` if the dial has failed.
+    /// Takes the next address, and returns it with its share of the time that is `left`, so that an
+    /// address without an answer leaves time for the others. Returns `None` if the dial has failed.
     pub(super) fn next(
         &mut self,
         untried: &mut VecDeque<SocketAddr>,
@@ -56,7 +59,9 @@ impl Rotation {
         if left.is_zero() {
             return None;
         }
-        let rank = |place: &usize| (self.tried.get(&untried[*place]), self.random.hash_one(untried[*place]));
+        let rank = |place: &usize| {
+            (self.tried.get(&untried[*place]), self.random.hash_one(untried[*place]))
+        };
         let address = untried.remove((0..untried.len()).min_by_key(rank)?)?;
         self.attempts += 1;
         self.tried.insert(address, self.attempts);
@@ -85,7 +90,11 @@ mod tests {
         for _ in 0..2 {
             let firsts: BTreeSet<_> =
                 (0..50).filter_map(|_| rotation.next(&mut addresses(50), LEFT)).collect();
-            assert!(firsts.into_iter().eq(addresses(50).into_iter().map(|address| (address, MIN_SHARE))));
+            assert!(
+                firsts
+                    .into_iter()
+                    .eq(addresses(50).into_iter().map(|address| (address, MIN_SHARE)))
+            );
         }
         assert_eq!(rotation.next(&mut addresses(50), Duration::ZERO), None);
         assert_eq!(rotation.next(&mut addresses(0), LEFT), None);
@@ -102,7 +111,8 @@ mod tests {
     #[test]
     fn addresses_that_come_and_go_take_bounded_memory() {
         let (mut rotation, all) = (Rotation::new(true), addresses(5000));
-        all.into_iter().for_each(|address| assert!(rotation.next(&mut [address].into(), LEFT).is_some()));
+        all.into_iter()
+            .for_each(|address| assert!(rotation.next(&mut [address].into(), LEFT).is_some()));
         assert!(rotation.tried.len() <= MAX_REMEMBERED);
     }
 

@@ -1,11 +1,11 @@
 //! Certificates that are derived from a shared secret.
 //!
-//! HKDF-SHA256 of a secret is the Ed25519 key of a CA, so all who have the secret have the same CA. Each
-//! process issues itself a certificate with a new P-256 key. Neither expires: the secret could issue others
-//! at any time.
+//! HKDF-SHA256 of a secret is the Ed25519 key of a CA, so all who have the secret have the same CA.
+//! Each process issues itself a certificate with a new P-256 key. Neither expires: the secret could
+//! issue others at any time.
 //!
-//! The name of the cluster is no part of the derivation. Clients would need it, and a wrong name would become
-//! a TLS error.
+//! The name of the cluster is no part of the derivation. Clients would need it, and a wrong name
+//! would become a TLS error.
 
 use std::fmt;
 use std::path::Path;
@@ -24,8 +24,8 @@ const DIGITS: usize = 64;
 const MAX_SECRETS: usize = 4;
 
 /// A new secret in place of a damaged one would lock the node out of its cluster.
-const REMEDY: &str =
-    "copy the secret from another replica; for a new cluster, `diskeyval secret NEW_FILE` makes one";
+const REMEDY: &str = "copy the secret from another replica; for a new cluster, `diskeyval secret \
+                      NEW_FILE` makes one";
 
 /// Returns a new secret for a cluster: 64 hexadecimal digits.
 ///
@@ -42,7 +42,10 @@ pub fn readable_secret_warning(file: &std::fs::Metadata, name: &str) -> Option<S
     #[cfg(not(unix))]
     let is_readable = false;
     (file.is_file() && is_readable).then(|| {
-        format!("every user of this machine can read the secret, and so act as a node: `chmod o-r {name}`")
+        format!(
+            "every user of this machine can read the secret, and so act as a node: `chmod o-r \
+             {name}`"
+        )
     })
 }
 
@@ -82,8 +85,8 @@ impl Secrets {
             }
             Secret::File(path) => {
                 let (text, path) = (read_text(Path::new(path)), shown(Path::new(path)));
-                let text =
-                    text.map_err(|error| bad(format_args!("cannot read {path}: {error}; {REMEDY}")))?;
+                let text = text
+                    .map_err(|error| bad(format_args!("cannot read {path}: {error}; {REMEDY}")))?;
                 Secrets::parse(&text).map_err(|why| bad(format_args!("{path}: {why}")))
             }
             _ => Err(bad("this program does not know its kind")),
@@ -101,7 +104,9 @@ impl Secrets {
         match secrets.len() {
             0 => Err(format!("it is empty; {REMEDY}")),
             1..=MAX_SECRETS => Ok(Secrets(secrets)),
-            _ => Err(format!("there are more than {MAX_SECRETS} secrets: remove those that no replica uses")),
+            _ => Err(format!(
+                "there are more than {MAX_SECRETS} secrets: remove those that no replica uses"
+            )),
         }
     }
 
@@ -119,13 +124,16 @@ impl Secrets {
 
     #[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
     pub(crate) fn issue(&self, _: &Identity) -> Result<Tls, ConfigError> {
-        Err(bad("this program was built without cryptography: enable the feature `ring` or `aws-lc-rs`"))
+        Err(bad(
+            "this program was built without cryptography: enable the feature `ring` or `aws-lc-rs`",
+        ))
     }
 
     /// Returns the certificates of all CAs, and the key of the first one, as PEM text.
     #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
     pub(crate) fn authorities(&self) -> Result<(String, String), ConfigError> {
-        let all: Vec<_> = self.0.iter().map(derived::authority).collect::<Result<_, _>>().map_err(bad)?;
+        let all: Vec<_> =
+            self.0.iter().map(derived::authority).collect::<Result<_, _>>().map_err(bad)?;
         Ok((all.iter().map(|ca| ca.pem()).collect(), all[0].key().serialize_pem()))
     }
 }
@@ -139,19 +147,24 @@ fn split_glued(mut word: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Refuses what a person has made up. Any client that can connect sees a certificate, and can test guesses
-/// against it.
+/// Refuses what a person has made up. Any client that can connect sees a certificate, and can test
+/// guesses against it.
 fn decode(word: &str) -> Result<[u8; DIGITS / 2], &'static str> {
-    let digits: Option<Vec<u8>> = word.chars().map(|digit| u8::try_from(digit.to_digit(16)?).ok()).collect();
-    let digits =
-        digits.filter(|digits| digits.len() == DIGITS).ok_or("does not have 64 hexadecimal digits")?;
+    let digits: Option<Vec<u8>> =
+        word.chars().map(|digit| u8::try_from(digit.to_digit(16)?).ok()).collect();
+    let digits = digits
+        .filter(|digits| digits.len() == DIGITS)
+        .ok_or("does not have 64 hexadecimal digits")?;
     let steps: Vec<u8> = digits.windows(2).map(|pair| pair[1].wrapping_sub(pair[0]) % 16).collect();
     let has_few_digits = (0..16).filter(|digit| digits.contains(digit)).count() < 9;
-    // Random digits have about 4 of these repetitions, and 30 or more in less than one of a billion secrets.
+    // Random digits have about 4 of these repetitions, and 30 or more in less than one of a billion
+    // secrets.
     let repeats = |list: &[u8], period: usize| {
         list.iter().zip(&list[period..]).filter(|(one, other)| one == other).count() >= 30
     };
-    if has_few_digits || (1..=DIGITS / 2).any(|period| repeats(&digits, period) || repeats(&steps, period)) {
+    if has_few_digits
+        || (1..=DIGITS / 2).any(|period| repeats(&digits, period) || repeats(&steps, period))
+    {
         return Err("has a pattern, so it can be guessed");
     }
     Ok(std::array::from_fn(|place| digits[2 * place] << 4 | digits[2 * place + 1]))
@@ -163,14 +176,15 @@ mod derived {
     use diskeyval_proto::internal::provider;
     use rcgen::{
         BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, Error,
-        ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PKCS_ED25519,
-        SanType, date_time_ymd,
+        ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
+        PKCS_ED25519, SanType, date_time_ymd,
     };
     use rustls::CipherSuite;
     use rustls::pki_types::DnsName;
 
     /// What precedes the seed of an Ed25519 key in PKCS#8.
-    const PKCS8_ED25519: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
+    const PKCS8_ED25519: [u8; 16] =
+        [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 
     /// Changing these would give every cluster another CA.
     const SALT: &[u8] = b"diskeyval";
@@ -180,7 +194,8 @@ mod derived {
         let mut params = CertificateParams::default();
         params.distinguished_name = DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, common_name);
-        (params.not_before, params.not_after) = (date_time_ymd(1970, 1, 1), date_time_ymd(9999, 12, 31));
+        (params.not_before, params.not_after) =
+            (date_time_ymd(1970, 1, 1), date_time_ymd(9999, 12, 31));
         params
     }
 
@@ -189,7 +204,8 @@ mod derived {
             .cipher_suites
             .into_iter()
             .find(|suite| suite.suite() == CipherSuite::TLS13_AES_128_GCM_SHA256);
-        let hkdf = suite.and_then(|suite| suite.tls13()).ok_or(Error::RingUnspecified)?.hkdf_provider;
+        let hkdf =
+            suite.and_then(|suite| suite.tls13()).ok_or(Error::RingUnspecified)?.hkdf_provider;
         let mut seed = [0; 32];
         hkdf.extract_from_secret(Some(SALT), secret)
             .expand_slice(&[INFO], &mut seed)
@@ -199,7 +215,8 @@ mod derived {
             &PKCS_ED25519,
         )?;
         // With equal names, a certificate of another secret would be reported as a forgery.
-        let mut params = params(&format!("{}{}", super::CA_NAME, hex::encode(&key.public_key_raw()[..4])));
+        let mut params =
+            params(&format!("{}{}", super::CA_NAME, hex::encode(&key.public_key_raw()[..4])));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         CertifiedIssuer::self_signed(params, key)
@@ -207,7 +224,8 @@ mod derived {
 
     /// Returns a certificate and its key, as PEM text.
     pub(super) fn issue(secret: &[u8; 32], own: &Identity) -> Result<(String, String), Error> {
-        let mut params = params(if let Identity::Node(id) = own { id.as_str() } else { "diskeyval client" });
+        let mut params =
+            params(if let Identity::Node(id) = own { id.as_str() } else { "diskeyval client" });
         params.subject_alt_names = vec![SanType::URI(own.uri().try_into()?)];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         if let Identity::Node(id) = own {

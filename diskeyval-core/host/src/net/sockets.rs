@@ -15,12 +15,13 @@ use crate::takeover::take_over;
 #[cfg(unix)]
 const PORT_BACKLOG: i32 = 511;
 
-/// After this time without a packet, the system asks whether an idle client is still there, as in Redis.
+/// After this time without a packet, the system asks whether an idle client is still there, as in
+/// Redis.
 #[cfg(unix)]
 pub(crate) const KEEPALIVE: Duration = Duration::from_secs(300);
 
-/// Binds the first address that can be used. `::` also takes IPv4, which by default it does not on Windows
-/// and the BSDs.
+/// Binds the first address that can be used. `::` also takes IPv4, which by default it does not on
+/// Windows and the BSDs.
 pub(crate) fn bind_first(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
     take_over(io::ErrorKind::AddrInUse, || match addresses {
         [address @ SocketAddr::V6(_)] if address.ip().is_unspecified() => {
@@ -54,7 +55,8 @@ pub(crate) fn listen(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
     Ok(listener)
 }
 
-/// Returns all addresses of a host, in the order of the resolver. May block while the name is resolved.
+/// Returns all addresses of a host, in the order of the resolver. May block while the name is
+/// resolved.
 ///
 /// # Errors
 /// Those of the resolver, or that the name has no address.
@@ -74,8 +76,8 @@ pub fn dial_error(address: &SocketAddr, error: &io::Error) -> DialError {
         // The operating system reports only "invalid argument".
         (_, SocketAddr::V6(v6)) if v6.ip().is_unicast_link_local() && v6.scope_id() == 0 => {
             DialError::Other(format!(
-                "{} is a link-local address without its network interface: add the name of that, as in \
-                 [{}%eth0]:{}",
+                "{} is a link-local address without its network interface: add the name of that, \
+                 as in [{}%eth0]:{}",
                 v6.ip(),
                 v6.ip(),
                 v6.port()

@@ -1,8 +1,8 @@
-//! The accepted connections of a port that serves each of them on a thread of its own. Their number is
-//! limited, and an idle connection is closed to make room for a new one.
+//! The accepted connections of a port that serves each of them on a thread of its own. Their number
+//! is limited, and an idle connection is closed to make room for a new one.
 //!
-//! A displaced connection carries out nothing more. Its refusal is thus true for every command without an
-//! answer, and `ctl` can repeat even `add`.
+//! A displaced connection carries out nothing more. Its refusal is thus true for every command
+//! without an answer, and `ctl` can repeat even `add`.
 
 use std::io::{self, Read};
 use std::net::{Shutdown, TcpStream};
@@ -17,8 +17,8 @@ use crate::threads::spawn_thread;
 
 /// A stream that another thread can shut down.
 pub(crate) trait Stream {
-    /// What has to be shut down to end a read that waits. The writing side is left open if possible, for a
-    /// refusal.
+    /// What has to be shut down to end a read that waits. The writing side is left open if
+    /// possible, for a refusal.
     const ENDS_A_READ: Shutdown;
 
     fn shut_down(&self, how: Shutdown) -> io::Result<()>;
@@ -51,8 +51,8 @@ impl Stream for std::os::unix::net::UnixStream {
     }
 }
 
-/// The largest number of connections that hold a lock, or wait for one or for updates. These connections do
-/// not count against the limit of the port.
+/// The largest number of connections that hold a lock, or wait for one or for updates. These
+/// connections do not count against the limit of the port.
 const MAX_WAITING: usize = 1000;
 
 /// The open connections of a port.
@@ -81,8 +81,8 @@ struct Slot<S> {
 const IDLE: u8 = 0;
 /// A request of the client is being answered.
 const BUSY: u8 = 1;
-/// Another connection has got the place. Only an idle connection is displaced, and it never becomes busy
-/// again.
+/// Another connection has got the place. Only an idle connection is displaced, and it never becomes
+/// busy again.
 const DISPLACED: u8 = 2;
 
 impl<S> Slot<S> {
@@ -102,7 +102,8 @@ impl<S: Stream> Connections<S> {
     /// Answers a client on a thread of its own, or refuses it with a reason.
     ///
     /// # Errors
-    /// This process has no more file descriptors or threads, so the next client would be refused, too.
+    /// This process has no more file descriptors or threads, so the next client would be refused,
+    /// too.
     pub(crate) fn serve(
         self: &Arc<Connections<S>>,
         stream: S,
@@ -126,8 +127,9 @@ impl<S: Stream> Connections<S> {
         }
     }
 
-    /// Adds a connection. It is removed when the returned value is dropped. If there are too many, the oldest
-    /// one without a request is closed. If each has one, the new connection is returned as the error.
+    /// Adds a connection. It is removed when the returned value is dropped. If there are too many,
+    /// the oldest one without a request is closed. If each has one, the new connection is returned
+    /// as the error.
     fn add(self: &Arc<Connections<S>>, stream: S) -> Result<Connection<S>, S> {
         let mut open = self.lock();
         if open.slots.len() >= self.max
@@ -175,7 +177,8 @@ impl<S: Stream> Connection<S> {
         &self.slot.stream
     }
 
-    /// Notes whether a request is being answered. Otherwise the connection is idle, and may be closed.
+    /// Notes whether a request is being answered. Otherwise the connection is idle, and may be
+    /// closed.
     pub(crate) fn set_busy(&self, is_busy: bool) {
         let (from, to) = if is_busy { (IDLE, BUSY) } else { (BUSY, IDLE) };
         self.slot.change(from, to);
@@ -191,8 +194,8 @@ impl<S: Stream> Connection<S> {
         self.connections.lock().is_closed
     }
 
-    /// Stops counting this connection against the limit, since it is going to wait. Returns `false` if too
-    /// many do.
+    /// Stops counting this connection against the limit, since it is going to wait. Returns `false`
+    /// if too many do.
     pub(crate) fn set_waiting(&self) -> bool {
         let mut open = self.connections.lock();
         let Some(place) = open.slots.iter().position(|slot| Arc::ptr_eq(slot, &self.slot)) else {
@@ -207,8 +210,8 @@ impl<S: Stream> Connection<S> {
     }
 }
 
-/// Reads the next request. Until there is one, this connection may be displaced. Then the read fails,
-/// whatever has arrived.
+/// Reads the next request. Until there is one, this connection may be displaced. Then the read
+/// fails, whatever has arrived.
 impl<S: Stream> Read for &Connection<S>
 where
     for<'s> &'s S: Read,
@@ -254,7 +257,9 @@ mod tests {
         let (_client, third) = connect();
         let third = third.unwrap_or_else(|_| panic!("the idle one makes room"));
         let second = second.unwrap_or_else(|_| panic!("there was room"));
-        assert!((&second).read(&mut [0]).is_err() && second.is_displaced() && !first.is_displaced());
+        assert!(
+            (&second).read(&mut [0]).is_err() && second.is_displaced() && !first.is_displaced()
+        );
         io::Write::write_all(&mut second.stream(), b"!").expect("it can still be refused");
         assert_eq!(idle.read(&mut [0; 2]).expect("the refusal"), 1);
         drop(second);

@@ -27,8 +27,8 @@ use caller::Caller;
 pub use socket::{ControlStream, connect};
 use socket::{Listener, Socket};
 
-/// The control socket of a node. Dropping it removes the socket, and finishes the commands that are being
-/// answered.
+/// The control socket of a node. Dropping it removes the socket, and finishes the commands that are
+/// being answered.
 #[derive(Debug)]
 pub struct Control {
     socket: Arc<Socket>,
@@ -45,9 +45,9 @@ pub struct Control {
 }
 
 impl Control {
-    /// Listens at the configured path, if there is one. Otherwise a node with discovery, or one that runs
-    /// alone, listens in its directory if that is possible. Only the user of this process can connect. Open
-    /// the directory of the node before: a socket without a listener is replaced.
+    /// Listens at the configured path, if there is one. Otherwise a node with discovery, or one
+    /// that runs alone, listens in its directory if that is possible. Only the user of this process
+    /// can connect. Open the directory of the node before: a socket without a listener is replaced.
     ///
     /// # Errors
     /// [`StartError::Control`].
@@ -84,7 +84,8 @@ impl Control {
         })
     }
 
-    /// Starts to answer commands, on its own threads. `node` returns `None` once the node has ended.
+    /// Starts to answer commands, on its own threads. `node` returns `None` once the node has
+    /// ended.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
@@ -95,7 +96,8 @@ impl Control {
         let failed = |source| StartError::io("serve the control socket", source);
         let listener = self.listener.try_clone().map_err(failed)?;
         let stopped = self.stopped.try_clone().map_err(failed)?;
-        let (connections, name, longest) = (self.connections.clone(), self.name.clone(), self.longest);
+        let (connections, name, longest) =
+            (self.connections.clone(), self.name.clone(), self.longest);
         let mut accept_errors = AcceptErrors::of("`diskeyval ctl`", self.node.clone());
         let (node, socket) = (Arc::new(node), self.socket.clone());
         let accept = move || {
@@ -107,8 +109,8 @@ impl Control {
                         .admit(connection.stream())
                         .and_then(|()| Caller::new(connection, longest).serve(&*node));
                     if connection.is_displaced() {
-                        // This thread no longer counts against the limit, so a caller that does not read must
-                        // not keep it.
+                        // This thread no longer counts against the limit, so a caller that does not
+                        // read must not keep it.
                         let _ = connection.stream().set_write_timeout(Some(CLOSE_TIMEOUT));
                         refuse(
                             connection.stream(),
@@ -117,8 +119,8 @@ impl Control {
                     }
                 };
                 let accepted = listener.accept();
-                let accepted =
-                    accepted.and_then(|(stream, _)| connections.serve(stream, &name, refuse, answer));
+                let accepted = accepted
+                    .and_then(|(stream, _)| connections.serve(stream, &name, refuse, answer));
                 if let Err(error) = accepted {
                     accept_errors.tell(&error);
                     // A new attempt would fail at once.
@@ -129,8 +131,8 @@ impl Control {
         spawn_thread(&self.name, accept).map(drop).map_err(failed)
     }
 
-    /// Closes the socket, and waits for a short time until the commands in progress are answered. Call this
-    /// when the node has ended.
+    /// Closes the socket, and waits for a short time until the commands in progress are answered.
+    /// Call this when the node has ended.
     pub fn close(&self) {
         self.socket.remove();
         // This fails if it was done before.
@@ -142,7 +144,8 @@ impl Control {
 
 impl Drop for Control {
     fn drop(&mut self) {
-        // A program whose node was ended by `shutdown` is about to exit, and the caller has no answer yet.
+        // A program whose node was ended by `shutdown` is about to exit, and the caller has no
+        // answer yet.
         self.close();
     }
 }
@@ -153,8 +156,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The largest number of connections. Each may have a command of the largest size in memory.
 const MAX_CONNECTIONS: usize = 16;
 
-/// The end of the refusal after which a node closes a connection. No command without an answer has had an
-/// effect then.
+/// The end of the refusal after which a node closes a connection. No command without an answer has
+/// had an effect then.
 pub const TRY_AGAIN: &str = ": try again later\n";
 
 fn refuse(mut stream: &ControlStream, why: &str) {
@@ -162,12 +165,14 @@ fn refuse(mut stream: &ControlStream, why: &str) {
     let _ = stream.write_all(format!("refused: {why}{TRY_AGAIN}").as_bytes());
 }
 
-/// Waits until one of these can be read or is shut down, and returns its index. Returns `None` after the
-/// timeout, or if the system call fails.
+/// Waits until one of these can be read or is shut down, and returns its index. Returns `None`
+/// after the timeout, or if the system call fails.
 fn wait(streams: &[&dyn rustix::fd::AsFd], span: Option<Duration>) -> Option<usize> {
     let span = span.and_then(|span| Timespec::try_from(span).ok());
-    let mut polled: Vec<_> =
-        streams.iter().map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN)).collect();
+    let mut polled: Vec<_> = streams
+        .iter()
+        .map(|stream| PollFd::from_borrowed_fd(stream.as_fd(), PollFlags::IN))
+        .collect();
     loop {
         match poll(&mut polled, span.as_ref()) {
             Err(rustix::io::Errno::INTR) => {}

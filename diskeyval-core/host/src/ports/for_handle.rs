@@ -1,5 +1,5 @@
-//! What the Redis port and the monitor need of a node, for a handle. The monitor calls from threads that may
-//! block.
+//! What the Redis port and the monitor need of a node, for a handle. The monitor calls from threads
+//! that may block.
 
 use std::time::Duration;
 
@@ -40,8 +40,8 @@ impl Handle {
         }
     }
 
-    /// Returns status and counters in the text format of Prometheus. A client has only its own counters:
-    /// otherwise all clients of the leader would say that they lead.
+    /// Returns status and counters in the text format of Prometheus. A client has only its own
+    /// counters: otherwise all clients of the leader would say that they lead.
     pub async fn prometheus(&self) -> Result<String, Error> {
         if self.is_client() {
             let is_running = self.shared().published.read(|state| state.end.is_none());

@@ -1,7 +1,7 @@
 //! The monitor of a node: metrics, health checks and a page for people over HTTP.
 //!
-//! It only shows the state of the node, and everybody who can connect can read it. It runs on threads of its
-//! own, one for each connection, so that a slow client delays nobody.
+//! It only shows the state of the node, and everybody who can connect can read it. It runs on
+//! threads of its own, one for each connection, so that a slow client delays nobody.
 
 mod answers;
 mod http;
@@ -113,18 +113,22 @@ impl Monitor {
     ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
         if let State::Bound(listener) = std::mem::replace(&mut *state, State::Closed) {
-            let (name, io_timeout, is_closed) = (self.name.clone(), self.io_timeout, self.is_closed.clone());
+            let (name, io_timeout, is_closed) =
+                (self.name.clone(), self.io_timeout, self.is_closed.clone());
             let accept_errors = AcceptErrors::of("monitoring", self.node.clone());
-            let accept =
-                move || accept(&listener, &name, io_timeout, &is_closed, accept_errors, &Arc::new(node));
+            let accept = move || {
+                accept(&listener, &name, io_timeout, &is_closed, accept_errors, &Arc::new(node))
+            };
             let thread = spawn_thread(&self.name, accept);
-            *state = State::Serving(thread.map_err(|source| StartError::io("serve the monitor", source))?);
+            *state = State::Serving(
+                thread.map_err(|source| StartError::io("serve the monitor", source))?,
+            );
         }
         Ok(())
     }
 
-    /// Closes the port, and returns when it is free. Connections end on their own, at the latest with their
-    /// time limits.
+    /// Closes the port, and returns when it is free. Connections end on their own, at the latest
+    /// with their time limits.
     pub fn close(&self) {
         if let Some(thread) = self.stop() {
             // It does not panic, and there would be nothing to do about it.
@@ -135,7 +139,9 @@ impl Monitor {
     /// Returns the thread that accepts connections, if it is about to end.
     fn stop(&self) -> Option<JoinHandle<()>> {
         let mut state = lock(&self.state);
-        let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else { return None };
+        let State::Serving(thread) = std::mem::replace(&mut *state, State::Closed) else {
+            return None;
+        };
         self.is_closed.store(true, Ordering::Release);
         // The thread waits for a connection, and the standard library has no other way to wake it.
         let woken = TcpStream::connect_timeout(&reachable(self.local_addr), LINGER);
@@ -175,7 +181,8 @@ fn accept<N: Observe>(
         }
         let node = node.clone();
         let answer = move |connection: &Connection<_>| answer(connection, io_timeout, &*node);
-        let served = accepted.and_then(|(stream, _)| connections.serve(stream, name, refuse, answer));
+        let served =
+            accepted.and_then(|(stream, _)| connections.serve(stream, name, refuse, answer));
         if let Err(error) = served {
             accept_errors.tell(&error);
             // A new attempt would fail at once.
@@ -187,7 +194,8 @@ fn accept<N: Observe>(
 /// Refuses a client above the limit of connections. Does not block.
 fn refuse(mut stream: &TcpStream, why: &str) {
     if stream.set_nonblocking(true).is_ok() {
-        // Closing a connection with unread data would discard the answer. The request may not be here yet.
+        // Closing a connection with unread data would discard the answer. The request may not be
+        // here yet.
         let _ = stream.read(&mut [0; http::MAX_BYTES]);
         // The client may have left.
         let _ = Answer::unavailable(&format!("{why}: try again later")).send(&mut stream, false);
@@ -214,8 +222,8 @@ fn answer<N: Observe>(
     };
     let sent = answer.send(&mut DeadlineStream::new(stream, io_timeout), is_head);
     if sent.and_then(|()| stream.shutdown(Shutdown::Write)).is_ok() {
-        // Closing a connection with unread data would discard the answer on its way. The client may still
-        // send a request that was refused.
+        // Closing a connection with unread data would discard the answer on its way. The client may
+        // still send a request that was refused.
         let _ = io::copy(&mut DeadlineStream::new(stream, LINGER).take(64 << 10), &mut io::sink());
     }
 }

@@ -1,5 +1,5 @@
-//! Stands in for `redis.rs` in a program without the feature `redis`. Its types have no values, so the rest
-//! of the host needs no conditions, and the compiler removes what would use a port.
+//! Stands in for `redis.rs` in a program without the feature `redis`. Its types have no values, so
+//! the rest of the host needs no conditions, and the compiler removes what would use a port.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,7 +14,8 @@ use crate::error::StartError;
 pub(crate) enum RedisPort {}
 
 impl RedisPort {
-    /// Refuses a configured port: a node that ignored it would look healthy while no client can connect.
+    /// Refuses a configured port: a node that ignored it would look healthy while no client can
+    /// connect.
     pub(crate) fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
         if config.redis.is_some() {
             return Err(ConfigError::NoRedis.into());

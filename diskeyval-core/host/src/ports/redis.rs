@@ -1,5 +1,5 @@
-//! The port for Redis clients. `diskeyval-redis` carries out the requests; this module has the sockets and
-//! the thread.
+//! The port for Redis clients. `diskeyval-redis` carries out the requests; this module has the
+//! sockets and the thread.
 
 mod credentials;
 mod files;
@@ -60,7 +60,10 @@ enum State {
 }
 
 /// Listens at an address of the port. Returns the real address, too.
-fn bind(redis: &Redis, address: &Address) -> Result<(std::net::TcpListener, SocketAddr), StartError> {
+fn bind(
+    redis: &Redis,
+    address: &Address,
+) -> Result<(std::net::TcpListener, SocketAddr), StartError> {
     let failed = |source| StartError::Bind { address: address.clone(), source };
     let resolved = resolve(address).map_err(failed)?;
     resolved.iter().try_for_each(|one| redis.check_password(address, one.ip()))?;
@@ -76,18 +79,24 @@ impl RedisPort {
     /// Listens at the configured address, if there is one. May block while a host name is resolved.
     ///
     /// # Errors
-    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`](diskeyval_proto::ConfigError::OpenRedis) if other
-    /// machines could connect without a password.
+    /// [`StartError::Bind`], and
+    /// [`ConfigError::OpenRedis`](diskeyval_proto::ConfigError::OpenRedis) if other machines could
+    /// connect without a password.
     pub(crate) fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
         let Some(redis) = &config.redis else { return Ok(None) };
         let (bound, local_addr) = bind(redis, &redis.listen)?;
         let (sentinel, sentinel_addr) =
             redis.sentinel.as_ref().map(|address| bind(redis, address)).transpose()?.unzip();
         let sockets = Sockets::register(bound, sentinel).map_err(cannot_serve)?;
-        let policy =
-            redis.tls.as_ref().map(|_| Renewal::begin(config)).transpose()?.map(|(_, policy)| policy);
+        let policy = redis
+            .tls
+            .as_ref()
+            .map(|_| Renewal::begin(config))
+            .transpose()?
+            .map(|(_, policy)| policy);
         let files = RedisFiles::open(redis, policy.as_ref(), Arc::downgrade(&sockets.wakeup))?;
-        let (limits, clock) = (crate::driver::memory::with_memory(&config.limits).fitted(), Clock::new());
+        let (limits, clock) =
+            (crate::driver::memory::with_memory(&config.limits).fitted(), Clock::new());
         let settings = Settings {
             node: config.node_id.to_string(),
             port: local_addr.port(),
@@ -102,7 +111,10 @@ impl RedisPort {
             max_value: limits.max_value,
             buffer_bytes: Some(limits.buffer_bytes),
             max_writes: Some(limits.max_writes),
-            quota: limits.state_bytes.or(limits.default_quotas().map(|[default, ..]| default)).unwrap_or(0),
+            quota: limits
+                .state_bytes
+                .or(limits.default_quotas().map(|[default, ..]| default))
+                .unwrap_or(0),
         };
         let now = since_1970();
         // Cursors are no secrets: any start will do.
@@ -133,8 +145,8 @@ impl RedisPort {
         node.shared().inbox.redis_files.get_or_init(|| self.files.clone());
     }
 
-    /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which polls for the
-    /// events of the next turn.
+    /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which
+    /// polls for the events of the next turn.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread.
@@ -144,7 +156,8 @@ impl RedisPort {
         wait: impl FnMut(&mut PortWait) -> std::io::Result<()> + Send + 'static,
     ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
-        if let State::Bound { sockets, server, accept_errors } = std::mem::replace(&mut *state, State::Closed)
+        if let State::Bound { sockets, server, accept_errors } =
+            std::mem::replace(&mut *state, State::Closed)
         {
             let ((stop, stopped), files) = (channel(), self.files.clone());
             if files.has_files() {

@@ -57,10 +57,16 @@ impl Context {
     /// Creates the context of a process. Its reads and writes take `budget` at most.
     pub fn new(about: NodeInfo, limits: &Limits, budget: Duration) -> Context {
         let (time, timers) = (Arc::<AtomicU64>::default(), Timers::default());
-        let runtime = Simulated { clock: TimeSource::Simulated(time.clone()), timers: timers.clone() };
+        let runtime =
+            Simulated { clock: TimeSource::Simulated(time.clone()), timers: timers.clone() };
         // The simulator looks into the inbox.
         let shared = NodeShared::new(about, limits, None, runtime, || ()).in_simulation();
-        Context { handle: Handle::new(Arc::new(shared), budget), time, timers, is_woken: Arc::default() }
+        Context {
+            handle: Handle::new(Arc::new(shared), budget),
+            time,
+            timers,
+            is_woken: Arc::default(),
+        }
     }
 
     /// Returns the handle of the node or client.
@@ -93,9 +99,9 @@ impl Context {
         self.system().signals.is_some()
     }
 
-    /// Takes the task by which the library ends the node, if one is due, and returns whether the program has
-    /// asked for that end. With `calls_end`, the process takes a signal itself and calls `end()`, whatever
-    /// its other tasks are doing.
+    /// Takes the task by which the library ends the node, if one is due, and returns whether the
+    /// program has asked for that end. With `calls_end`, the process takes a signal itself and
+    /// calls `end()`, whatever its other tasks are doing.
     pub fn take_ending(&self, calls_end: bool) -> Option<(impl Future<Output = ()> + use<>, bool)> {
         let (ending, handle) = (self.system().ending.take()?, self.handle.clone());
         let is_asked = matches!(ending, Ending::StopAfterHolders);
@@ -115,7 +121,9 @@ impl Context {
     /// Gives an answer to its task, now or after a delay.
     pub(super) fn deliver(&self, (promise, answer): Answered<Promise>) {
         let delay = self.system().draw_delay();
-        let Some(delay) = delay.filter(|_| promise.is_awaited()) else { return promise.answer(answer) };
+        let Some(delay) = delay.filter(|_| promise.is_awaited()) else {
+            return promise.answer(answer);
+        };
         self.system().delayed.push((self.handle.now() + delay, (promise, answer)));
         // The process has to set its timer.
         self.is_woken.store(true, Ordering::Relaxed);
@@ -150,7 +158,9 @@ impl Context {
     /// [new calls](Context::new_calls).
     pub fn needs_poll(&self) -> bool {
         let is_new = |message: &InboxMessage<_>| match message {
-            InboxMessage::Request { reply, .. } => crate::api::handle::Promise::ticket(reply).is_none(),
+            InboxMessage::Request { reply, .. } => {
+                crate::api::handle::Promise::ticket(reply).is_none()
+            }
             _ => false,
         };
         // Only tasks share the flag.
@@ -159,9 +169,12 @@ impl Context {
                 | self.handle.shared().inbox.edit(|messages| messages.iter().any(is_new))
     }
 
-    /// Returns the requests in the inbox that have no ticket yet. `admit` decides on each, and may shorten
-    /// its time limit. Its last argument says whether a task waits for the answer.
-    pub fn new_calls(&self, mut admit: impl FnMut(&Request, &mut Duration, bool) -> Admission) -> Vec<Call> {
+    /// Returns the requests in the inbox that have no ticket yet. `admit` decides on each, and may
+    /// shorten its time limit. Its last argument says whether a task waits for the answer.
+    pub fn new_calls(
+        &self,
+        mut admit: impl FnMut(&Request, &mut Duration, bool) -> Admission,
+    ) -> Vec<Call> {
         let (mut calls, mut errors, mut stops_listening) = (Vec::new(), Vec::new(), false);
         let is_refused = |message: &mut InboxMessage<_>| match message {
             InboxMessage::Request { request, budget, reply }
@@ -186,7 +199,8 @@ impl Context {
         };
         let inbox = &self.handle.shared().inbox;
         // An answer may send another request, so the inbox must be unlocked by then.
-        let refused = inbox.edit(|messages| messages.extract_if(.., is_refused).collect::<Vec<_>>());
+        let refused =
+            inbox.edit(|messages| messages.extract_if(.., is_refused).collect::<Vec<_>>());
         for (message, error) in refused.into_iter().zip(errors) {
             if let InboxMessage::Request { reply, .. } = message {
                 reply.answer(Err(error));
@@ -212,11 +226,14 @@ impl Context {
         held
     }
 
-    /// Returns the leases whose time the program may count on, each with the time for which it is valid.
+    /// Returns the leases whose time the program may count on, each with the time for which it is
+    /// valid.
     pub fn spared_leases(&self) -> Vec<(u64, Duration)> {
         let shared = self.handle.shared();
         let spared = shared.held_leases.spared().into_iter();
-        spared.map(|number| (number, shared.published.read(|state| state.lease_left(number)))).collect()
+        spared
+            .map(|number| (number, shared.published.read(|state| state.lease_left(number))))
+            .collect()
     }
 
     /// Returns the keys of the locks that the program has not dropped, each with its `remaining()`.
@@ -227,6 +244,11 @@ impl Context {
             true => Duration::ZERO,
             false => shared.published.read(|state| state.lease_left(number)),
         };
-        shared.held_leases.locks().into_iter().map(|(number, key)| (key, remaining(number))).collect()
+        shared
+            .held_leases
+            .locks()
+            .into_iter()
+            .map(|(number, key)| (key, remaining(number)))
+            .collect()
     }
 }

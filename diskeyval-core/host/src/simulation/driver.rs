@@ -9,8 +9,8 @@ use bytes::Bytes;
 use diskeyval_proto::internal::RequestExt;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect, Error,
-    Event, Input, Instant, Limits, Metrics, NodeId, OpId, Request, Ticket,
+    Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect,
+    Error, Event, Input, Instant, Limits, Metrics, NodeId, OpId, Request, Ticket,
 };
 
 use super::Context;
@@ -19,7 +19,8 @@ use crate::driver::inbox::{Inbox, InboxMessage};
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::turns::{Adapter, Answered, Driven, Turns, Witness};
 
-/// Runs an engine as an adapter does. It can be copied and hashed as long as no task uses its handle.
+/// Runs an engine as an adapter does. It can be copied and hashed as long as no task uses its
+/// handle.
 pub struct Driver {
     turns: Turns<Promise>,
     context: Context,
@@ -110,7 +111,8 @@ impl Driver {
         (!self.has_ended).then(|| self.turns.next_turn(None))
     }
 
-    /// Sends a request. Unless it `may_read_locally`, it is like that of a thread which finds the driver in a turn.
+    /// Sends a request. Unless it `may_read_locally`, it is like that of a thread which finds the
+    /// driver in a turn.
     pub fn ask(
         &mut self,
         ticket: Ticket,
@@ -188,14 +190,20 @@ impl Clone for Driver {
         let context = Context::new(about.clone(), limits, *budget);
         let (shared, copy) = (self.shared(), context.handle().shared());
         let copy_of = |message: &InboxMessage<Promise>| match message {
-            InboxMessage::Request { request, budget, reply } => {
-                InboxMessage::Request { request: request.clone(), budget: *budget, reply: reply.copy() }
-            }
+            InboxMessage::Request { request, budget, reply } => InboxMessage::Request {
+                request: request.clone(),
+                budget: *budget,
+                reply: reply.copy(),
+            },
             InboxMessage::Listen { changes } => InboxMessage::Listen { changes: *changes },
             InboxMessage::Retire => InboxMessage::Retire,
-            InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } => unreachable!("there is no TLS"),
+            InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } => {
+                unreachable!("there is no TLS")
+            }
         };
-        shared.inbox.edit(|messages| messages.iter().for_each(|message| copy.inbox.push(copy_of(message))));
+        shared
+            .inbox
+            .edit(|messages| messages.iter().for_each(|message| copy.inbox.push(copy_of(message))));
         copy.inbox.local_reads.copy_from(&shared.inbox.local_reads);
         let state = shared.published.read(NodeState::clone);
         state.end.iter().for_each(|end| copy.inbox.end(end));
@@ -215,7 +223,8 @@ impl Clone for Driver {
 
 impl Hash for Driver {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (&self.turns, &self.waiting, self.has_ended, self.shared().inbox.local_reads.is_used()).hash(state);
+        (&self.turns, &self.waiting, self.has_ended, self.shared().inbox.local_reads.is_used())
+            .hash(state);
         self.shared().inbox.edit(|messages| {
             for message in messages {
                 mem::discriminant(message).hash(state);

@@ -36,7 +36,9 @@ impl Handle {
         scan: Scan,
         read: Read,
     ) -> Result<diskeyval_proto::Page, Error> {
-        let Some(number) = has_no_limit(&scan).then(|| self.shared().draw(Rare::ShortPage)).flatten() else {
+        let Some(number) =
+            has_no_limit(&scan).then(|| self.shared().draw(Rare::ShortPage)).flatten()
+        else {
             return self.read_page(scan, read).await;
         };
         let start = scan.range().start().clone();
@@ -51,12 +53,14 @@ impl Handle {
         Ok(page)
     }
 
-    /// Returns `true` if a transaction has a conflict with a write that is not simulated, and runs again.
+    /// Returns `true` if a transaction has a conflict with a write that is not simulated, and runs
+    /// again.
     pub(crate) fn draw_conflict(&self, key: &[u8], may_give_up: bool) -> Result<bool, Error> {
         let Some(number) = self.shared().draw(Rare::Conflict) else { return Ok(false) };
         let gives_up = may_give_up && number % 3 == 0;
         let result = if gives_up { "got `Contended`" } else { "ran its function again" };
-        self.shared().note(format!("had a conflict in its transaction on `{}`, and {result}", escape(key)));
+        self.shared()
+            .note(format!("had a conflict in its transaction on `{}`, and {result}", escape(key)));
         if gives_up { Err(contended(1)) } else { Ok(true) }
     }
 }

@@ -18,7 +18,8 @@ pub(super) struct Simulated {
 
 impl Runtime for Simulated {
     fn sleep(&self, span: Duration) -> Sleep {
-        let (clock, timers, due) = (self.clock.clone(), self.timers.clone(), self.clock.now() + span);
+        let (clock, timers, due) =
+            (self.clock.clone(), self.timers.clone(), self.clock.now() + span);
         Box::pin(std::future::poll_fn(move |context| {
             if due <= clock.now() {
                 return Poll::Ready(());
@@ -33,7 +34,8 @@ impl Runtime for Simulated {
     }
 }
 
-/// Pauses that have not ended. Futures of the store can be sent to other threads, so this could be, too.
+/// Pauses that have not ended. Futures of the store can be sent to other threads, so this could be,
+/// too.
 #[derive(Clone, Default)]
 pub(super) struct Timers(Arc<Mutex<Vec<(Instant, Waker)>>>);
 

@@ -27,10 +27,10 @@ impl<K> Store<K> {
     ///
     /// # Errors
     /// As [`set`](Store::set), and
-    /// - [`Refusal::NotYet`](diskeyval_proto::Refusal::NotYet): during an upgrade, a member does not
-    ///   understand an operation yet.
-    /// - [`Refusal::BadBatch`](diskeyval_proto::Refusal::BadBatch): the operations are invalid, whatever the
-    ///   store contains.
+    /// - [`Refusal::NotYet`](diskeyval_proto::Refusal::NotYet): during an upgrade, a member does
+    ///   not understand an operation yet.
+    /// - [`Refusal::BadBatch`](diskeyval_proto::Refusal::BadBatch): the operations are invalid,
+    ///   whatever the store contains.
     ///
     /// # Cancellation
     /// As [`set`](Store::set).
@@ -45,8 +45,8 @@ impl<K> Store<K> {
 
     /// Adds a number to a counter, and returns the sum. A key that does not exist counts as 0.
     ///
-    /// A counter is a value that is a decimal number, such as `-5`. Everything else, and a sum beyond the
-    /// limits of `i64`, is a result and not an error.
+    /// A counter is a value that is a decimal number, such as `-5`. Everything else, and a sum
+    /// beyond the limits of `i64`, is a result and not an error.
     ///
     /// ```no_run
     /// use diskeyval_smol::Added;
@@ -69,9 +69,10 @@ impl<K> Store<K> {
         self.handle.add(key, by).await
     }
 
-    /// Sets a new key that sorts after all keys that were appended with this prefix before, and returns it.
-    /// The key is the prefix and 20 hexadecimal digits, as for [`Op::append`](diskeyval_proto::Op::append).
-    /// So a cursor over [`KeyRange::feed`](diskeyval_proto::KeyRange::feed) misses nothing.
+    /// Sets a new key that sorts after all keys that were appended with this prefix before, and
+    /// returns it. The key is the prefix and 20 hexadecimal digits, as for
+    /// [`Op::append`](diskeyval_proto::Op::append). So a cursor over
+    /// [`KeyRange::feed`](diskeyval_proto::KeyRange::feed) misses nothing.
     ///
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Read};
@@ -84,21 +85,25 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// As [`batch`](Store::batch), and [`Refusal::NotApplied`](diskeyval_proto::Refusal::NotApplied) if a
-    /// stored key would sort after the new one: that of a feed whose prefix begins alike, or an
-    /// imported one.
+    /// As [`batch`](Store::batch), and
+    /// [`Refusal::NotApplied`](diskeyval_proto::Refusal::NotApplied) if a stored key would sort
+    /// after the new one: that of a feed whose prefix begins alike, or an imported one.
     ///
     /// # Cancellation
     /// As [`set`](Store::set).
-    pub async fn append(&self, prefix: impl IntoBytes, value: impl IntoBytes) -> Result<Bytes, Error> {
+    pub async fn append(
+        &self,
+        prefix: impl IntoBytes,
+        value: impl IntoBytes,
+    ) -> Result<Bytes, Error> {
         self.handle.append(prefix, value).await
     }
 
     /// Returns the value of a counter, linearizably. A key that does not exist counts as 0.
     ///
     /// # Errors
-    /// As [`get`](Store::get), and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value is no
-    /// counter.
+    /// As [`get`](Store::get), and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value
+    /// is no counter.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -106,15 +111,19 @@ impl<K> Store<K> {
         self.handle.counter(key).await
     }
 
-    /// Deletes a key if it is as expected. Otherwise it changes nothing and returns [`Swap::Mismatch`], which
-    /// is not an error.
+    /// Deletes a key if it is as expected. Otherwise it changes nothing and returns
+    /// [`Swap::Mismatch`], which is not an error.
     ///
     /// # Errors
     /// As [`batch`](Store::batch).
     ///
     /// # Cancellation
     /// As [`set`](Store::set).
-    pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: Expect) -> Result<Swap, Error> {
+    pub async fn compare_and_delete(
+        &self,
+        key: impl IntoBytes,
+        expect: Expect,
+    ) -> Result<Swap, Error> {
         self.handle.compare_and_delete(key, expect).await
     }
 }

@@ -10,11 +10,11 @@ use futures_core::Stream;
 use crate::api::handle::{Handle, Subscription};
 use crate::api::notice::{Backlog, Notice, TooManyWatchers};
 
-/// The events of a node since the subscription, in order ([`Store::events`](super::Store::events)). This
-/// stream ends when the node has stopped.
+/// The events of a node since the subscription, in order ([`Store::events`](super::Store::events)).
+/// This stream ends when the node has stopped.
 ///
-/// Up to 16,384 events, or 64 MiB of keys and values, wait for a slow reader. Further ones are dropped, and
-/// one [`Notice::Lagged`] with their number takes their place.
+/// Up to 16,384 events, or 64 MiB of keys and values, wait for a slow reader. Further ones are
+/// dropped, and one [`Notice::Lagged`] with their number takes their place.
 #[doc(alias = "Subscription")]
 #[doc(alias = "Watcher")]
 #[must_use = "dropping this ends the subscription"]
@@ -38,8 +38,8 @@ impl Events {
         poll_fn(|context| self.subscription.poll(context)).await
     }
 
-    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in
-    /// time, or if the node has stopped ([`is_over`](Events::is_over)).
+    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was
+    /// none in time, or if the node has stopped ([`is_over`](Events::is_over)).
     ///
     /// # Cancellation
     /// As [`next`](Events::next).

@@ -10,8 +10,8 @@ use crate::api::results::{Added, Commit};
 
 /// # Locks and leader election
 impl<K> Store<K> {
-    /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the
-    /// calls.
+    /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the
+    /// order of the calls.
     ///
     /// ```no_run
     /// use std::time::Duration;
@@ -23,15 +23,15 @@ impl<K> Store<K> {
     /// # }
     /// ```
     ///
-    /// If this process dies or is cut off, the next one gets the lock after `ttl`. The keys of locks begin
-    /// with `lock/`.
+    /// If this process dies or is cut off, the next one gets the lock after `ttl`. The keys of
+    /// locks begin with `lock/`.
     ///
     /// # Errors
     /// As [`lease`](Store::lease).
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once
-    /// there is contact again.
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens
+    /// once there is contact again.
     #[doc(alias = "mutex")]
     pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
         self.handle.lock(name, ttl).await.map(|lock| lock.keeping(self.keep_client()))
@@ -40,37 +40,45 @@ impl<K> Store<K> {
     /// Takes a lock if no process holds it or waits for it.
     ///
     /// # Errors
-    /// As [`lock`](Store::lock), and [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded) if `ttl`
-    /// was over before the answer came.
+    /// As [`lock`](Store::lock), and [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded)
+    /// if `ttl` was over before the answer came.
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once
-    /// there is contact again.
-    pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens
+    /// once there is contact again.
+    pub async fn try_lock(
+        &self,
+        name: impl IntoBytes,
+        ttl: Duration,
+    ) -> Result<Option<Lock>, Error> {
         Ok(self.handle.try_lock(name, ttl).await?.map(|lock| lock.keeping(self.keep_client())))
     }
 
-    /// Takes a lock, as [`lock`](Store::lock) does, but returns after `timeout` at the latest: with `None`,
-    /// if the lock was not free by then, or the cluster has not answered. With a `timeout` of zero, this is
-    /// [`try_lock`](Store::try_lock).
+    /// Takes a lock, as [`lock`](Store::lock) does, but returns after `timeout` at the latest: with
+    /// `None`, if the lock was not free by then, or the cluster has not answered. With a `timeout`
+    /// of zero, this is [`try_lock`](Store::try_lock).
     ///
     /// # Errors
     /// As [`lock`](Store::lock), but never [`Error::Unknown`].
     ///
     /// # Cancellation
-    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens once
-    /// there is contact again.
+    /// Dropping the future gives up the place in the queue, or the lock. In an outage, that happens
+    /// once there is contact again.
     pub async fn lock_timeout(
         &self,
         name: impl IntoBytes,
         ttl: Duration,
         timeout: Duration,
     ) -> Result<Option<Lock>, Error> {
-        Ok(self.handle.lock_timeout(name, ttl, timeout).await?.map(|lock| lock.keeping(self.keep_client())))
+        Ok(self
+            .handle
+            .lock_timeout(name, ttl, timeout)
+            .await?
+            .map(|lock| lock.keeping(self.keep_client())))
     }
 
-    /// Takes part in elections: of all processes that do so under the same name, one is the leader. Use it
-    /// for work that has to run in one place only.
+    /// Takes part in elections: of all processes that do so under the same name, one is the leader.
+    /// Use it for work that has to run in one place only.
     ///
     /// ```no_run
     /// use std::time::Duration;
@@ -93,7 +101,8 @@ impl<K> Store<K> {
         self.handle.campaign(name, ttl).keeping(self.keep())
     }
 
-    /// Returns who holds a lock, or has won an election; `None` if nobody does. The read is linearizable.
+    /// Returns who holds a lock, or has won an election; `None` if nobody does. The read is
+    /// linearizable.
     ///
     /// # Errors
     /// As [`get`](Store::get).
@@ -130,9 +139,9 @@ impl<K> Store<K> {
 
 /// # Keys that expire
 ///
-/// Use [`set_with`](Store::set_with) to write a key with a TTL, and [`expire`](Store::expire) to change the
-/// TTL later. A plain [`set`](Store::set) removes the TTL; [`update`](Store::update) and [`add`](Store::add)
-/// keep it.
+/// Use [`set_with`](Store::set_with) to write a key with a TTL, and [`expire`](Store::expire) to
+/// change the TTL later. A plain [`set`](Store::set) removes the TTL; [`update`](Store::update) and
+/// [`add`](Store::add) keep it.
 impl<K> Store<K> {
     /// Sets the value of a key, and lets the key expire.
     ///
@@ -145,11 +154,12 @@ impl<K> Store<K> {
     /// # }
     /// ```
     ///
-    /// A key never expires early, and is gone soon after its time. A later [`set`](Store::set) lets it stay
-    /// for good.
+    /// A key never expires early, and is gone soon after its time. A later [`set`](Store::set) lets
+    /// it stay for good.
     ///
     /// # Errors
-    /// As [`batch`](Store::batch), and [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded) or
+    /// As [`batch`](Store::batch), and
+    /// [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded) or
     /// [`Refusal::LeaseFull`](diskeyval_proto::Refusal::LeaseFull).
     ///
     /// # Cancellation
@@ -164,12 +174,12 @@ impl<K> Store<K> {
         self.handle.set_with(key, value, expiry).await
     }
 
-    /// Returns a handle whose writes give their keys this expiry: a TTL, a lease, [`Expiry::Keep`] or
-    /// [`Expiry::Never`].
+    /// Returns a handle whose writes give their keys this expiry: a TTL, a lease, [`Expiry::Keep`]
+    /// or [`Expiry::Never`].
     ///
-    /// It applies to `set`, `add`, `compare_and_set`, `update` and `try_update`, to `set` in transactions,
-    /// and to the typed handles that are made from it. Calls that name an expiry, batches and `submit` stay
-    /// as they are.
+    /// It applies to `set`, `add`, `compare_and_set`, `update` and `try_update`, to `set` in
+    /// transactions, and to the typed handles that are made from it. Calls that name an expiry,
+    /// batches and `submit` stay as they are.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
@@ -184,8 +194,9 @@ impl<K> Store<K> {
         Store { handle: self.handle.with_expiry(expiry), ..self.clone() }
     }
 
-    /// Adds a number to a counter, as [`add`](Store::add) does. If that creates the counter, it expires after
-    /// `ttl`; later additions do not prolong it. That is a rate limit with a fixed window.
+    /// Adds a number to a counter, as [`add`](Store::add) does. If that creates the counter, it
+    /// expires after `ttl`; later additions do not prolong it. That is a rate limit with a fixed
+    /// window.
     ///
     /// # Errors
     /// As [`batch`](Store::batch).
@@ -193,7 +204,12 @@ impl<K> Store<K> {
     /// # Cancellation
     /// As [`set`](Store::set).
     #[doc(alias = "rate_limit")]
-    pub async fn add_expiring(&self, key: impl IntoBytes, by: i64, ttl: Duration) -> Result<Added, Error> {
+    pub async fn add_expiring(
+        &self,
+        key: impl IntoBytes,
+        by: i64,
+        ttl: Duration,
+    ) -> Result<Added, Error> {
         self.handle.add_expiring(key, by, ttl).await
     }
 
@@ -205,17 +221,21 @@ impl<K> Store<K> {
     /// # Cancellation
     /// As [`set`](Store::set).
     #[doc(alias = "persist")]
-    pub async fn expire(&self, key: impl IntoBytes, expiry: impl Into<Expiry>) -> Result<bool, Error> {
+    pub async fn expire(
+        &self,
+        key: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Result<bool, Error> {
         self.handle.expire(key, expiry).await
     }
 
-    /// Returns the value of a key, and changes when the key expires, as one operation: a session that is used
-    /// stays alive. Returns `None` if there is no such key. It takes one request, and a second one for a
-    /// value of more than 64 KiB.
+    /// Returns the value of a key, and changes when the key expires, as one operation: a session
+    /// that is used stays alive. Returns `None` if there is no such key. It takes one request, and
+    /// a second one for a value of more than 64 KiB.
     ///
     /// # Errors
-    /// As [`set_with`](Store::set_with), and [`Doubt::NoResult`](diskeyval_proto::Doubt::NoResult) if the
-    /// second request fails.
+    /// As [`set_with`](Store::set_with), and [`Doubt::NoResult`](diskeyval_proto::Doubt::NoResult)
+    /// if the second request fails.
     ///
     /// # Cancellation
     /// As [`set`](Store::set).

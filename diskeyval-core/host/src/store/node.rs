@@ -15,27 +15,28 @@ use crate::api::notice::{Backlog, TooManyWatchers};
 
 /// # Backups, events and leadership
 impl<A> Store<kind::Node<A>> {
-    /// Writes a snapshot of this node's state to its disk now, and returns its revision. Waits until the
-    /// snapshot is durable; writes continue meanwhile.
+    /// Writes a snapshot of this node's state to its disk now, and returns its revision. Waits
+    /// until the snapshot is durable; writes continue meanwhile.
     ///
-    /// A node also writes snapshots by itself, to shorten its log. A memory-only node writes nothing, and
-    /// shortens its log at once.
+    /// A node also writes snapshots by itself, to shorten its log. A memory-only node writes
+    /// nothing, and shortens its log at once.
     ///
     /// # Errors
     /// - [`Error::Refused`]: this node has no data yet, or has stopped.
     /// - [`Error::Unknown`]: the snapshot was not finished within 10 minutes, or the time of
-    ///   [`with_timeout`](Store::with_timeout), perhaps because the disk is full. The node continues to write
-    ///   it.
+    ///   [`with_timeout`](Store::with_timeout), perhaps because the disk is full. The node
+    ///   continues to write it.
     ///
     /// # Cancellation
-    /// The snapshot is requested when the future is first polled. Dropping the future later does not stop it.
+    /// The snapshot is requested when the future is first polled. Dropping the future later does
+    /// not stop it.
     #[doc(alias = "compact")]
     pub async fn snapshot(&self) -> Result<u64, Error> {
         self.handle.snapshot().await
     }
 
-    /// Returns what the flight recorder has kept of the last minutes, also after the node has ended. It has
-    /// no key and no value, and `diskeyval timeline` shows it. `None` if
+    /// Returns what the flight recorder has kept of the last minutes, also after the node has
+    /// ended. It has no key and no value, and `diskeyval timeline` shows it. `None` if
     /// [`Limits::flight_bytes`](diskeyval_proto::Limits::flight_bytes) is 0.
     ///
     /// ```
@@ -49,7 +50,8 @@ impl<A> Store<kind::Node<A>> {
         self.handle.record()
     }
 
-    /// Returns a backup of all keys at one revision, as an iterator of its bytes. Writes continue meanwhile.
+    /// Returns a backup of all keys at one revision, as an iterator of its bytes. Writes continue
+    /// meanwhile.
     ///
     /// The backup has its date, and every later release can read it. `diskeyval restore` or
     /// [`restore`](crate::restore) creates a node from it.
@@ -78,13 +80,14 @@ impl<A> Store<kind::Node<A>> {
 
     /// Subscribes to the events of this node: returns a stream of what happens from now on.
     ///
-    /// Every node reports each committed change once, in the order of revisions, and also changes of the
-    /// leader and of connections. [`Notice::Resync`](crate::Notice::Resync) and
-    /// [`Notice::Lagged`](crate::Notice::Lagged) say that single changes were left out: read the store again
-    /// with [`view`](Store::view).
+    /// Every node reports each committed change once, in the order of revisions, and also changes
+    /// of the leader and of connections. [`Notice::Resync`](crate::Notice::Resync) and
+    /// [`Notice::Lagged`](crate::Notice::Lagged) say that single changes were left out: read the
+    /// store again with [`view`](Store::view).
     ///
-    /// **Each write then wakes this program on its node**, and the leader tells that node of each write at
-    /// once. If changes do not matter to you, use [`events_without_changes`](Store::events_without_changes).
+    /// **Each write then wakes this program on its node**, and the leader tells that node of each
+    /// write at once. If changes do not matter to you, use
+    /// [`events_without_changes`](Store::events_without_changes).
     ///
     /// ```no_run
     /// use diskeyval_smol::{Event, Notice};
@@ -110,8 +113,8 @@ impl<A> Store<kind::Node<A>> {
         Events::subscribe(&self.handle, Backlog::default())
     }
 
-    /// Subscribes to the events of this node, as [`events`](Store::events) does, but not to changes of keys.
-    /// Use it to follow leaders and members: it costs writes nothing.
+    /// Subscribes to the events of this node, as [`events`](Store::events) does, but not to changes
+    /// of keys. Use it to follow leaders and members: it costs writes nothing.
     ///
     /// # Errors
     /// As [`events`](Store::events).
@@ -119,11 +122,11 @@ impl<A> Store<kind::Node<A>> {
         Events::subscribe(&self.handle, Backlog::without_changes())
     }
 
-    /// Transfers leadership to `to`, or to the most up-to-date other voter if `None`. Works on any node.
-    /// Returns once this node sees the new leader, or at once if `to` leads already.
+    /// Transfers leadership to `to`, or to the most up-to-date other voter if `None`. Works on any
+    /// node. Returns once this node sees the new leader, or at once if `to` leads already.
     ///
-    /// Writes wait meanwhile. If the other node has not taken over within an election timeout, the leader
-    /// continues.
+    /// Writes wait meanwhile. If the other node has not taken over within an election timeout, the
+    /// leader continues.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
@@ -133,20 +136,25 @@ impl<A> Store<kind::Node<A>> {
     /// ```
     ///
     /// # Errors
-    /// - [`Refusal::NotTransferred`](diskeyval_proto::Refusal::NotTransferred): the leader stays. Its
-    ///   [`Hindrance`](diskeyval_proto::Hindrance) says why: for example, the other node is not connected to
-    ///   the leader, or has not caught up.
+    /// - [`Refusal::NotTransferred`](diskeyval_proto::Refusal::NotTransferred): the leader stays.
+    ///   Its [`Hindrance`](diskeyval_proto::Hindrance) says why: for example, the other node is not
+    ///   connected to the leader, or has not caught up.
     /// - [`Refusal::NoQuorum`](diskeyval_proto::Refusal::NoQuorum) or
-    ///   [`Refusal::NotAdmitted`](diskeyval_proto::Refusal::NotAdmitted): this node knew no leader in time.
-    /// - [`Error::Unknown`]: leadership was not transferred in time, but may still move. You can repeat the
-    ///   call.
+    ///   [`Refusal::NotAdmitted`](diskeyval_proto::Refusal::NotAdmitted): this node knew no leader
+    ///   in time.
+    /// - [`Error::Unknown`]: leadership was not transferred in time, but may still move. You can
+    ///   repeat the call.
     ///
     /// # Cancellation
-    /// The transfer is requested when the future is first polled. Dropping the future later does not withdraw
-    /// it.
+    /// The transfer is requested when the future is first polled. Dropping the future later does
+    /// not withdraw it.
     #[doc(alias = "step_down")]
     #[doc(alias = "move_leader")]
-    pub async fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error> {
+    pub async fn transfer_leadership(
+        &self,
+        to: Option<&NodeId>,
+        timeout: Duration,
+    ) -> Result<(), Error> {
         self.handle.with_timeout(timeout).transfer_leadership(to).await
     }
 }

@@ -28,12 +28,13 @@ pub(super) struct Owner {
 }
 
 impl Started {
-    /// Returns the store for the program, and the driver. The store closes the ports at its end, and dropping
-    /// its last clone stops the node or client.
+    /// Returns the store for the program, and the driver. The store closes the ports at its end,
+    /// and dropping its last clone stops the node or client.
     pub fn into_store<K>(self) -> (Store<K>, Driver) {
         let Started { handle, driver, ports, local_addr, directory_free } = self;
         let are_ports_closed = AtomicBool::new(ports.is_empty());
-        let owner = Owner { handle: handle.clone(), local_addr, ports, are_ports_closed, directory_free };
+        let owner =
+            Owner { handle: handle.clone(), local_addr, ports, are_ports_closed, directory_free };
         (Store { handle, owner: Some(Arc::new(owner)), kind: PhantomData }, driver)
     }
 }
@@ -52,10 +53,13 @@ impl Owner {
 
     /// Waits until the disk of a node that has ended has released its directory.
     pub(super) async fn wait_for_directory(&self) {
-        // A driver that ends in order waits for the disk itself. One that was dropped leaves the operation
-        // under way behind.
+        // A driver that ends in order waits for the disk itself. One that was dropped leaves the
+        // operation under way behind.
         let has_crashed = self.handle.shared().published.read(|state| {
-            matches!(state.end, Some(StopReason::Crashed | StopReason::Halted(Fault::Crashed { .. })))
+            matches!(
+                state.end,
+                Some(StopReason::Crashed | StopReason::Halted(Fault::Crashed { .. }))
+            )
         });
         if has_crashed {
             self.handle.within(LAST_OPERATION, self.directory_free.wait()).await;

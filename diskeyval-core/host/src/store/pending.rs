@@ -15,12 +15,12 @@ use crate::api::handle::{self, Handle};
 /// The pending answer to a request that was sent, for example by [`Store::submit`]. It can be
 /// awaited on any executor.
 ///
-/// The answer always arrives: within the time limit of the request, or when the node stops. It is returned
-/// once. After that, awaiting it panics.
+/// The answer always arrives: within the time limit of the request, or when the node stops. It is
+/// returned once. After that, awaiting it panics.
 ///
 /// # Cancellation
-/// The request was sent when this value was created. Dropping a `Pending`, polled or not, does not withdraw
-/// the request. A write then counts as [`Error::Unknown`].
+/// The request was sent when this value was created. Dropping a `Pending`, polled or not, does not
+/// withdraw the request. A write then counts as [`Error::Unknown`].
 #[doc(alias = "future")]
 #[doc(alias = "promise")]
 #[must_use = "the request has been made; dropping this only means not to learn what became of it"]
@@ -40,8 +40,8 @@ impl<T> Pending<T> {
         self.answer.try_take()
     }
 
-    /// Waits for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait
-    /// again. If the answer was returned before, this waits for all of `span`.
+    /// Waits for the answer, for `span` at most. Returns `None` if it has not arrived; you can then
+    /// wait again. If the answer was returned before, this waits for all of `span`.
     ///
     /// # Cancellation
     /// Dropping the future does not lose the answer: you can wait again.
@@ -77,10 +77,13 @@ mod tests {
     #[test]
     fn a_wait_that_ends_early_can_be_repeated() {
         let (promise, pending) =
-            Promise::new(|answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None });
+            Promise::new(
+                |answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None },
+            );
         let about = NodeInfo::client(NodeId::new("web").expect("a good name"));
         let node = NodeShared::new(about, &Limits::default(), None, Blocking, || ());
-        let mut pending = Pending::new(pending, &Store::<()>::from(Handle::new(node.into(), Duration::ZERO)));
+        let mut pending =
+            Pending::new(pending, &Store::<()>::from(Handle::new(node.into(), Duration::ZERO)));
         wait(async {
             assert_eq!(pending.wait_timeout(Duration::ZERO).await, None);
             let mut context = Context::from_waker(Waker::noop());
@@ -91,7 +94,11 @@ mod tests {
                 Some(Ok(7)),
                 "an answer goes before the end"
             );
-            assert_eq!(pending.wait_timeout(Duration::from_millis(1)).await, None, "it is given out once");
+            assert_eq!(
+                pending.wait_timeout(Duration::from_millis(1)).await,
+                None,
+                "it is given out once"
+            );
         });
     }
 }

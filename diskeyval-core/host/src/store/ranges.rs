@@ -8,7 +8,8 @@ use crate::api::watch::Watch;
 
 /// # Scans, watches and mirrors
 impl<K> Store<K> {
-    /// Returns all keys and values with the consistency of `read`, frozen at one revision. It copies no data.
+    /// Returns all keys and values with the consistency of `read`, frozen at one revision. It
+    /// copies no data.
     ///
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Read};
@@ -31,7 +32,8 @@ impl<K> Store<K> {
         self.handle.view_with(read).await
     }
 
-    /// Returns the keys of a range, one page at a time: 1000 pairs at most. All pages have the same revision.
+    /// Returns the keys of a range, one page at a time: 1000 pairs at most. All pages have the same
+    /// revision.
     ///
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Read, Scan};
@@ -50,7 +52,8 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// As [`get`](Store::get), and [`Refusal::ReversedRange`](diskeyval_proto::Refusal::ReversedRange).
+    /// As [`get`](Store::get), and
+    /// [`Refusal::ReversedRange`](diskeyval_proto::Refusal::ReversedRange).
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -102,10 +105,11 @@ impl<K> Store<K> {
         self.handle.is_empty().await
     }
 
-    /// Reports every update of a range of keys, each once and in order, from now on or from a position.
+    /// Reports every update of a range of keys, each once and in order, from now on or from a
+    /// position.
     ///
-    /// Store the [`position`](Watcher::position) of the watcher to continue after a restart, at this or
-    /// another node. Either all updates since are reported, or one
+    /// Store the [`position`](Watcher::position) of the watcher to continue after a restart, at
+    /// this or another node. Either all updates since are reported, or one
     /// [`WatchEvent::Gap`](crate::WatchEvent::Gap).
     ///
     /// ```no_run
@@ -126,8 +130,9 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// [`Refusal::ReversedRange`](diskeyval_proto::Refusal::ReversedRange), or as [`view`](Store::view). For
-    /// a watch that begins with the present keys, as [`get`](Store::get).
+    /// [`Refusal::ReversedRange`](diskeyval_proto::Refusal::ReversedRange), or as
+    /// [`view`](Store::view). For a watch that begins with the present keys, as
+    /// [`get`](Store::get).
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -137,9 +142,9 @@ impl<K> Store<K> {
     }
 
     /// Reports the present keys with a prefix, then every update of them. After a
-    /// [`Gap`](crate::WatchEvent::Gap) the present keys are reported again. So a program can keep an index of
-    /// its own, and use it whenever it [is complete](Watcher::is_complete). For a plain copy, use
-    /// [`mirror`](Store::mirror).
+    /// [`Gap`](crate::WatchEvent::Gap) the present keys are reported again. So a program can keep
+    /// an index of its own, and use it whenever it [is complete](Watcher::is_complete). For a plain
+    /// copy, use [`mirror`](Store::mirror).
     ///
     /// ```no_run
     /// use std::collections::HashMap;

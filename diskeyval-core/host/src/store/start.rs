@@ -15,8 +15,8 @@ pub trait Adapter: Sized {
     type Driver: Send;
 
     /// Creates a node by [`adapter::start`](crate::adapter::start) and
-    /// [`into_store`](crate::adapter::Started::into_store). Without a listener, it [binds](crate::bind) the
-    /// configured address.
+    /// [`into_store`](crate::adapter::Started::into_store). Without a listener, it
+    /// [binds](crate::bind) the configured address.
     fn node(
         listener: Option<TcpListener>,
         config: Config,
@@ -38,21 +38,21 @@ pub trait Adapter: Sized {
 impl<A: Adapter> Store<kind::Node<A>> {
     /// Starts a node. It listens, connects to its peers, and runs until [`end`](Store::end).
     ///
-    /// Waits until the node has read its directory, if it has one. With much data this can take long, and on
-    /// a full disk it lasts until there is room. To wait for the cluster, call
+    /// Waits until the node has read its directory, if it has one. With much data this can take
+    /// long, and on a full disk it lasts until there is room. To wait for the cluster, call
     /// [`wait_serving`](Store::wait_serving) afterwards.
     ///
-    /// A node that finds a corrupted file starts as well, but does not vote, replicate or serve until the
-    /// cluster readmits it ([`Notice::Damaged`](crate::Notice::Damaged),
+    /// A node that finds a corrupted file starts as well, but does not vote, replicate or serve
+    /// until the cluster readmits it ([`Notice::Damaged`](crate::Notice::Damaged),
     /// [`Standing::Damaged`](diskeyval_proto::Standing::Damaged)).
     ///
-    /// The adapter runs the node: `diskeyval-smol` on a thread that all nodes of the process share. To use
-    /// another executor, create the node with [`with_driver`](Store::with_driver).
+    /// The adapter runs the node: `diskeyval-smol` on a thread that all nodes of the process share.
+    /// To use another executor, create the node with [`with_driver`](Store::with_driver).
     ///
     /// # Errors
-    /// The configuration is invalid, the address or the directory cannot be used, or the adapter cannot run
-    /// the node. `diskeyval-smol` cannot with `SMOL_THREADS=0`, nor in a process that was forked after a
-    /// start in its parent.
+    /// The configuration is invalid, the address or the directory cannot be used, or the adapter
+    /// cannot run the node. `diskeyval-smol` cannot with `SMOL_THREADS=0`, nor in a process that
+    /// was forked after a start in its parent.
     ///
     /// # Cancellation
     /// Dropping the future cancels the start, and the node stops.
@@ -61,10 +61,11 @@ impl<A: Adapter> Store<kind::Node<A>> {
         Self::run::<A>(A::node(None, config).await?).await
     }
 
-    /// Starts a node on a listener that is already bound, for programs that need to know the port before.
+    /// Starts a node on a listener that is already bound, for programs that need to know the port
+    /// before.
     ///
-    /// The port of the listener replaces the configured one. So does its IP address, unless the configured
-    /// `host` is a name.
+    /// The port of the listener replaces the configured one. So does its IP address, unless the
+    /// configured `host` is a name.
     ///
     /// # Errors
     /// As [`start`](Store::start).
@@ -75,15 +76,16 @@ impl<A: Adapter> Store<kind::Node<A>> {
         Self::run::<A>(A::node(Some(listener), config).await?).await
     }
 
-    /// Creates a node and the future that runs it, for programs that spawn this future on an executor of
-    /// their own. The node listens at once, and makes progress only while its `Driver` is polled.
+    /// Creates a node and the future that runs it, for programs that spawn this future on an
+    /// executor of their own. The node listens at once, and makes progress only while its `Driver`
+    /// is polled.
     ///
-    /// With `persistence`, [`wait_open`](Store::wait_open) returns whether the node could read its directory.
-    /// Until then, [`stop`](Store::stop) cancels the start.
+    /// With `persistence`, [`wait_open`](Store::wait_open) returns whether the node could read its
+    /// directory. Until then, [`stop`](Store::stop) cancels the start.
     ///
     /// # Errors
-    /// The configuration is invalid, or the address or the directory cannot be used. The files in the
-    /// directory are read later: their errors come from [`wait_open`](Store::wait_open).
+    /// The configuration is invalid, or the address or the directory cannot be used. The files in
+    /// the directory are read later: their errors come from [`wait_open`](Store::wait_open).
     ///
     /// # Cancellation
     /// Dropping the future cancels the start and releases everything that it has opened.
@@ -91,8 +93,8 @@ impl<A: Adapter> Store<kind::Node<A>> {
         A::node(None, config).await
     }
 
-    /// Creates a node on a listener that is already bound, as [`start_on`](Store::start_on) does, and leaves
-    /// it to you to run it, as [`with_driver`](Store::with_driver) does.
+    /// Creates a node on a listener that is already bound, as [`start_on`](Store::start_on) does,
+    /// and leaves it to you to run it, as [`with_driver`](Store::with_driver) does.
     ///
     /// # Errors
     /// As [`with_driver`](Store::with_driver).
@@ -139,8 +141,12 @@ impl<A: Adapter> Store<kind::Any<A>> {
     /// As [`start`](Store::start).
     pub async fn open(config: impl Into<StoreConfig>) -> Result<Self, StartError> {
         match config.into() {
-            StoreConfig::Node(config) => Store::<kind::Node<A>>::start(config).await.map(Self::from),
-            StoreConfig::Client(config) => Store::<kind::Client<A>>::connect(config).await.map(Self::from),
+            StoreConfig::Node(config) => {
+                Store::<kind::Node<A>>::start(config).await.map(Self::from)
+            }
+            StoreConfig::Client(config) => {
+                Store::<kind::Client<A>>::connect(config).await.map(Self::from)
+            }
         }
     }
 }

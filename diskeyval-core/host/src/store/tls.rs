@@ -9,21 +9,22 @@ use crate::net::renewal::RenewalError;
 
 /// # Certificates
 ///
-/// You can replace certificate, key and CAs while the node runs. The node then reconnects to each peer. An
-/// old connection closes when the new one is up, or after `rpc_timeout`; that of a peer that is no longer
-/// trusted closes at once.
+/// You can replace certificate, key and CAs while the node runs. The node then reconnects to each
+/// peer. An old connection closes when the new one is up, or after `rpc_timeout`; that of a peer
+/// that is no longer trusted closes at once.
 ///
 /// [`status`](Store::status) shows when certificates expire, and
 /// [`Event::CertExpires`](diskeyval_proto::Event::CertExpires) warns before.
 impl<K> Store<K> {
-    /// Replaces certificate, key and CAs, each given as PEM text. The certificate must be for the same node
-    /// id. When this returns `Ok`, new connections use the new certificate only.
+    /// Replaces certificate, key and CAs, each given as PEM text. The certificate must be for the
+    /// same node id. When this returns `Ok`, new connections use the new certificate only.
     ///
-    /// A node with certificate files continues to check them, and uses their content when it changes.
+    /// A node with certificate files continues to check them, and uses their content when it
+    /// changes.
     ///
     /// # Errors
-    /// - [`RenewalError::Bad`]: one part is invalid, and the error says which. The old certificate stays in
-    ///   use.
+    /// - [`RenewalError::Bad`]: one part is invalid, and the error says which. The old certificate
+    ///   stays in use.
     /// - [`RenewalError::Ended`]: the node has stopped.
     ///
     /// # Cancellation
@@ -34,14 +35,15 @@ impl<K> Store<K> {
         self.renew_by(move |handle| handle.reload_tls(&tls).map(Some)).await
     }
 
-    /// Reads the configured certificate files ([`Config::tls_files`](diskeyval_proto::Config::tls_files))
-    /// now, and uses their content as [`reload_tls`](Store::reload_tls) does. If it is in use already,
-    /// nothing happens. The passwords and certificates of the
-    /// [port for Redis clients](diskeyval_proto::Redis) are read again, too.
+    /// Reads the configured certificate files
+    /// ([`Config::tls_files`](diskeyval_proto::Config::tls_files)) now, and uses their content as
+    /// [`reload_tls`](Store::reload_tls) does. If it is in use already, nothing happens. The
+    /// passwords and certificates of the [port for Redis clients](diskeyval_proto::Redis) are read
+    /// again, too.
     ///
     /// # Errors
-    /// As [`reload_tls`](Store::reload_tls), and [`RenewalError::NoFiles`] if the node has no certificate
-    /// files.
+    /// As [`reload_tls`](Store::reload_tls), and [`RenewalError::NoFiles`] if the node has no
+    /// certificate files.
     ///
     /// # Cancellation
     /// The certificates are replaced once the future was polled, even if the future is dropped.

@@ -12,13 +12,13 @@ use crate::api::results::Commit;
 impl<K> Store<K> {
     /// Reads and changes several keys as one write, and returns what `body` returns.
     ///
-    /// `body` sees one state of the store. If it returns `Ok`, its changes are committed, provided that no
-    /// key that it has read has changed meanwhile. Otherwise it is called again, so it must have no other
-    /// effects. If it returns `Err`, nothing is written.
+    /// `body` sees one state of the store. If it returns `Ok`, its changes are committed, provided
+    /// that no key that it has read has changed meanwhile. Otherwise it is called again, so it must
+    /// have no other effects. If it returns `Err`, nothing is written.
     ///
-    /// That state has every write that was acknowledged before this call. The transactions that wait for one
-    /// key in this process travel together, so `body` may also see their changes before they are committed.
-    /// Its result counts only if they are.
+    /// That state has every write that was acknowledged before this call. The transactions that
+    /// wait for one key in this process travel together, so `body` may also see their changes
+    /// before they are committed. Its result counts only if they are.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
@@ -32,22 +32,22 @@ impl<K> Store<K> {
     /// # }
     /// ```
     ///
-    /// [`Typed::get_in`](crate::store::Typed::get_in) and [`Typed::set_in`](crate::store::Typed::set_in) use
-    /// values of a Rust type. A `Client` needs a round trip, and another call of `body`, for each fetch of
-    /// keys or ranges.
+    /// [`Typed::get_in`](crate::store::Typed::get_in) and
+    /// [`Typed::set_in`](crate::store::Typed::set_in) use values of a Rust type. A `Client` needs a
+    /// round trip, and another call of `body`, for each fetch of keys or ranges.
     ///
-    /// Transactions that update the same key take turns, within a process and between processes. All attempts
-    /// share the time limit of one call.
+    /// Transactions that update the same key take turns, within a process and between processes.
+    /// All attempts share the time limit of one call.
     ///
     /// # Errors
     /// The error of `body`, or as [`batch`](Store::batch), and
-    /// - [`Refusal::Contended`](diskeyval_proto::Refusal::Contended): other writes came first until the time
-    ///   was up.
-    /// - [`Refusal::NotApplied`](diskeyval_proto::Refusal::NotApplied): an [`add`](Transaction::add) or an
-    ///   [`append`](Transaction::append) cannot take effect.
-    /// - [`Error::Unknown`]: the changes of the last call of `body` may be committed, once. **`body` is not
-    ///   called again.** To repeat the transaction safely, let it set a key with the id of the request, and
-    ///   do nothing if that key exists.
+    /// - [`Refusal::Contended`](diskeyval_proto::Refusal::Contended): other writes came first until
+    ///   the time was up.
+    /// - [`Refusal::NotApplied`](diskeyval_proto::Refusal::NotApplied): an
+    ///   [`add`](Transaction::add) or an [`append`](Transaction::append) cannot take effect.
+    /// - [`Error::Unknown`]: the changes of the last call of `body` may be committed, once.
+    ///   **`body` is not called again.** To repeat the transaction safely, let it set a key with
+    ///   the id of the request, and do nothing if that key exists.
     ///
     /// # Cancellation
     /// Dropping the future sends no further commit. One that was sent counts as [`Error::Unknown`].
@@ -59,9 +59,10 @@ impl<K> Store<K> {
         self.handle.transaction(body).await
     }
 
-    /// Runs a [`transaction`](Store::transaction), and also returns its commit, or `None` if it has changed
-    /// nothing. The commit has the revision for [`Read::AtLeast`](diskeyval_proto::Read::AtLeast), and
-    /// [names](Commit::appended) the keys that were appended.
+    /// Runs a [`transaction`](Store::transaction), and also returns its commit, or `None` if it has
+    /// changed nothing. The commit has the revision for
+    /// [`Read::AtLeast`](diskeyval_proto::Read::AtLeast), and [names](Commit::appended) the keys
+    /// that were appended.
     ///
     /// # Errors
     /// As [`transaction`](Store::transaction).
@@ -75,9 +76,9 @@ impl<K> Store<K> {
         self.handle.transaction_with_commit(body).await
     }
 
-    /// Replaces the value of a key, unless `change` refuses: a [`transaction`](Store::transaction) of one
-    /// key. `change` returns the new value and a result for the caller. The key keeps the time at which it
-    /// expires.
+    /// Replaces the value of a key, unless `change` refuses: a [`transaction`](Store::transaction)
+    /// of one key. `change` returns the new value and a result for the caller. The key keeps the
+    /// time at which it expires.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), Box<dyn std::error::Error>> {
@@ -102,12 +103,12 @@ impl<K> Store<K> {
         self.handle.try_update(key, change).await
     }
 
-    /// Replaces the value of a key by what `change` makes of it. If another write comes in between, `change`
-    /// is called again with the new value. `None` means that there is no such key. The key keeps the time at
-    /// which it expires.
+    /// Replaces the value of a key by what `change` makes of it. If another write comes in between,
+    /// `change` is called again with the new value. `None` means that there is no such key. The key
+    /// keeps the time at which it expires.
     ///
-    /// The updates that wait for one key in this process travel together. So `change` may also see a value
-    /// that is never stored; its result then does not count.
+    /// The updates that wait for one key in this process travel together. So `change` may also see
+    /// a value that is never stored; its result then does not count.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {

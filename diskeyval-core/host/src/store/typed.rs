@@ -18,24 +18,25 @@ use crate::api::watch::Watch;
 /// A handle to the store for values of type `T`. Keys stay bytes. [`Store::typed_json`] and
 /// [`Store::typed_postcard`] return it.
 ///
-/// **With [`Store::typed_postcard`], `T` must never change.** Postcard stores no names or types: after a new
-/// field, old and new programs cannot read each other's values, and reordered fields are exchanged without an
-/// error. A value of another type, such as a [counter](Store::counter), may be misread, too.
-/// With [`Store::typed_json`], add fields with `#[serde(default)]`. An old program ignores them, and drops
-/// them if it writes the value.
+/// **With [`Store::typed_postcard`], `T` must never change.** Postcard stores no names or types:
+/// after a new field, old and new programs cannot read each other's values, and reordered fields
+/// are exchanged without an error. A value of another type, such as a [counter](Store::counter),
+/// may be misread, too. With [`Store::typed_json`], add fields with `#[serde(default)]`. An old
+/// program ignores them, and drops them if it writes the value.
 ///
-/// It is cheap to clone, and keeps its node running. In the state of an application, use `Typed<'static, T>`:
-/// it borrows nothing.
+/// It is cheap to clone, and keeps its node running. In the state of an application, use
+/// `Typed<'static, T>`: it borrows nothing.
 ///
-/// Do not use recursive types (trees, nested boxes) for data from untrusted sources: postcard deserializes
-/// them to any depth, which can overflow the stack.
+/// Do not use recursive types (trees, nested boxes) for data from untrusted sources: postcard
+/// deserializes them to any depth, which can overflow the stack.
 pub struct Typed<'n, T> {
     store: Store<()>,
     codec: Codec<T>,
     values: PhantomData<Marker<'n, T>>,
 }
 
-/// Marks the type of the values. The lifetime is unused: it stays because it is part of the public type.
+/// Marks the type of the values. The lifetime is unused: it stays because it is part of the public
+/// type.
 type Marker<'n, T> = (&'n (), fn(&T) -> T);
 
 impl<T> Clone for Typed<'_, T> {
@@ -104,17 +105,22 @@ impl<T: Serialize> Typed<'_, T> {
         self.codec.set_op(&self.store.handle, key, value)
     }
 
-    /// Sets the value of a key in a [transaction](Store::transaction). Like [`set`](Typed::set), this
-    /// **removes its TTL**; [`set_in_with`](Typed::set_in_with) can keep it.
+    /// Sets the value of a key in a [transaction](Store::transaction). Like [`set`](Typed::set),
+    /// this **removes its TTL**; [`set_in_with`](Typed::set_in_with) can keep it.
     ///
     /// # Errors
     /// As [`set_op`](Typed::set_op).
-    pub fn set_in(&self, transaction: &mut Transaction, key: impl IntoBytes, value: &T) -> Result<(), Error> {
+    pub fn set_in(
+        &self,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+        value: &T,
+    ) -> Result<(), Error> {
         self.codec.set_in(&self.store.handle, transaction, key, value)
     }
 
-    /// Sets the value of a key in a transaction, and lets the key expire. With [`Expiry::Keep`], it expires
-    /// when it would have.
+    /// Sets the value of a key in a transaction, and lets the key expire. With [`Expiry::Keep`], it
+    /// expires when it would have.
     ///
     /// # Errors
     /// As [`set_op`](Typed::set_op).
@@ -145,8 +151,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// Appends a value and returns its key, as [`Store::append`] does.
     ///
     /// # Errors
-    /// As [`Store::append`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value cannot be
-    /// serialized.
+    /// As [`Store::append`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value
+    /// cannot be serialized.
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -157,8 +163,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// Sets the value of a key, as [`Store::set`] does.
     ///
     /// # Errors
-    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized.
+    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot
+    /// be serialized.
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -169,8 +175,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// Sets the value of a key, and lets the key expire, as [`Store::set_with`] does.
     ///
     /// # Errors
-    /// As [`Store::set_with`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized.
+    /// As [`Store::set_with`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value
+    /// cannot be serialized.
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -183,13 +189,13 @@ impl<T: Serialize> Typed<'_, T> {
         self.store.set_with(key, self.codec.encode(value)?, expiry).await
     }
 
-    /// Sets the value of a key if the key is as `expect` says, as [`Store::compare_and_set`] does. With
-    /// [`Expect::Revision`] this works for every type; [`get_versioned`](Typed::get_versioned) returns the
-    /// revision.
+    /// Sets the value of a key if the key is as `expect` says, as [`Store::compare_and_set`] does.
+    /// With [`Expect::Revision`] this works for every type; [`get_versioned`](Typed::get_versioned)
+    /// returns the revision.
     ///
     /// # Errors
-    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized.
+    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot
+    /// be serialized.
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -199,7 +205,9 @@ impl<T: Serialize> Typed<'_, T> {
         expect: Expect,
         value: &T,
     ) -> Result<Swap, Error> {
-        self.codec.swap(&self.store.handle, key.into_bytes(), expect, Some(self.codec.encode(value)?)).await
+        self.codec
+            .swap(&self.store.handle, key.into_bytes(), expect, Some(self.codec.encode(value)?))
+            .await
     }
 }
 
@@ -210,38 +218,40 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// [`Expect::Revision`] always works.
     ///
     /// # Errors
-    /// As [`set_op`](Typed::set_op), and if equal values have different bytes, as with a `HashSet` or
-    /// `HashMap`.
+    /// As [`set_op`](Typed::set_op), and if equal values have different bytes, as with a `HashSet`
+    /// or `HashMap`.
     pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
         self.codec.expect_in_batch(value)
     }
 
-    /// Deletes a key if its present value is `expect`, as [`Store::compare_and_delete`] does. Values are
-    /// compared as by [`compare_and_set`](Typed::compare_and_set).
+    /// Deletes a key if its present value is `expect`, as [`Store::compare_and_delete`] does.
+    /// Values are compared as by [`compare_and_set`](Typed::compare_and_set).
     ///
     /// # Errors
-    /// As [`Store::batch`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized or compared.
+    /// As [`Store::batch`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value
+    /// cannot be serialized or compared.
     ///
     /// # Cancellation
     /// As [`Store::set`].
     pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.codec.swap(&self.store.handle, key.into_bytes(), self.codec.expect_in_swap(expect)?, None).await
+        self.codec
+            .swap(&self.store.handle, key.into_bytes(), self.codec.expect_in_swap(expect)?, None)
+            .await
     }
 
-    /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is
-    /// `None`. Otherwise it works as [`Store::compare_and_set`].
+    /// Sets the value of a key if its present value is `expect`, or if there is no such key and
+    /// `expect` is `None`. Otherwise it works as [`Store::compare_and_set`].
     ///
-    /// A value that was read matches, even if another version of `T` has written it. That costs a second
-    /// write.
+    /// A value that was read matches, even if another version of `T` has written it. That costs a
+    /// second write.
     ///
-    /// A `HashSet`, and with postcard a `HashMap`, has no fixed order. Where that could cause a mismatch, the
-    /// call is refused: use [`update`](Typed::update), or compare revisions with
+    /// A `HashSet`, and with postcard a `HashMap`, has no fixed order. Where that could cause a
+    /// mismatch, the call is refused: use [`update`](Typed::update), or compare revisions with
     /// [`compare_and_set_with`](Typed::compare_and_set_with).
     ///
     /// # Errors
-    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized or compared.
+    /// As [`Store::set`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot
+    /// be serialized or compared.
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -261,8 +271,8 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// Replaces the value of a key by what `change` makes of it, as [`Store::update`] does.
     ///
     /// # Errors
-    /// As [`Store::update`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value cannot be
-    /// serialized or the stored bytes are not a `T`.
+    /// As [`Store::update`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a value
+    /// cannot be serialized or the stored bytes are not a `T`.
     ///
     /// # Cancellation
     /// As [`Store::transaction`].
@@ -291,8 +301,8 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
 }
 
 impl<T: DeserializeOwned + Send + Sync + 'static> Typed<'_, T> {
-    /// Returns a local copy of the keys with a prefix, which follows the store by itself. Each value is
-    /// deserialized once.
+    /// Returns a local copy of the keys with a prefix, which follows the store by itself. Each
+    /// value is deserialized once.
     ///
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
@@ -333,9 +343,13 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// ```
     ///
     /// # Errors
-    /// As [`Transaction::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored bytes
-    /// are not a `T`.
-    pub fn get_in(&self, transaction: &mut Transaction, key: impl IntoBytes) -> Result<Option<T>, Error> {
+    /// As [`Transaction::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the
+    /// stored bytes are not a `T`.
+    pub fn get_in(
+        &self,
+        transaction: &mut Transaction,
+        key: impl IntoBytes,
+    ) -> Result<Option<T>, Error> {
         self.codec.reading().get_in(transaction, key)
     }
 
@@ -343,8 +357,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// [`Transaction::range`] does.
     ///
     /// # Errors
-    /// As [`Transaction::range`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a stored value
-    /// is not a `T`.
+    /// As [`Transaction::range`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if a
+    /// stored value is not a `T`.
     pub fn range_in(
         &self,
         transaction: &mut Transaction,
@@ -353,12 +367,14 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         self.codec.reading().range_in(transaction, scan)
     }
 
-    /// Returns the value of a key, and changes when the key expires, as [`Store::get_and_expire`] does.
+    /// Returns the value of a key, and changes when the key expires, as [`Store::get_and_expire`]
+    /// does.
     ///
     /// # Errors
-    /// As [`Store::get_and_expire`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored
-    /// bytes are not a `T`. The key then keeps its expiry. If such a value has only just been written, the
-    /// expiry is changed, and the error is [`Doubt::NoResult`](diskeyval_proto::Doubt::NoResult).
+    /// As [`Store::get_and_expire`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the
+    /// stored bytes are not a `T`. The key then keeps its expiry. If such a value has only just
+    /// been written, the expiry is changed, and the error is
+    /// [`Doubt::NoResult`](diskeyval_proto::Doubt::NoResult).
     ///
     /// # Cancellation
     /// As [`Store::set`].
@@ -373,8 +389,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// Returns the value of a key, as [`Store::get`] does.
     ///
     /// # Errors
-    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored bytes are not
-    /// a `T`.
+    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored
+    /// bytes are not a `T`.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -382,12 +398,12 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         self.get_with(key, Read::Linearizable).await
     }
 
-    /// Returns the value of a key with the consistency of `read`, as [`Store::get_with`] does, but without
-    /// the revision.
+    /// Returns the value of a key with the consistency of `read`, as [`Store::get_with`] does, but
+    /// without the revision.
     ///
     /// # Errors
-    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored bytes are not
-    /// a `T`.
+    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored
+    /// bytes are not a `T`.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -395,12 +411,12 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         Ok(self.get_versioned(key, read).await?.map(|versioned| versioned.value))
     }
 
-    /// Returns the value of a key with its revision, as [`Store::get_with`] does. The revision is for
-    /// [`compare_and_set_with`](Typed::compare_and_set_with).
+    /// Returns the value of a key with its revision, as [`Store::get_with`] does. The revision is
+    /// for [`compare_and_set_with`](Typed::compare_and_set_with).
     ///
     /// # Errors
-    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored bytes are not
-    /// a `T`.
+    /// As [`Store::get`], and [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored
+    /// bytes are not a `T`.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -414,8 +430,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         found.map(|found| self.codec.reading().decode(&key, &found)).transpose()
     }
 
-    /// Returns the keys of a range, one page at a time, as [`Store::scan`] does. All pages have the same
-    /// revision.
+    /// Returns the keys of a range, one page at a time, as [`Store::scan`] does. All pages have the
+    /// same revision.
     ///
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Read, Scan};
@@ -482,15 +498,18 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         Ok(self.store.watch(watch).await?.converting(self.codec.reading().of_updates()))
     }
 
-    /// Reports the present keys with a prefix, then every update of them, as [`Store::watch_prefix`] does. To
-    /// keep a copy, use [`mirror`](Typed::mirror).
+    /// Reports the present keys with a prefix, then every update of them, as
+    /// [`Store::watch_prefix`] does. To keep a copy, use [`mirror`](Typed::mirror).
     ///
     /// # Errors
     /// As [`watch`](Typed::watch).
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
-    pub async fn watch_prefix(&self, prefix: impl IntoBytes) -> Result<Watcher<TypedUpdate<T>>, Error> {
+    pub async fn watch_prefix(
+        &self,
+        prefix: impl IntoBytes,
+    ) -> Result<Watcher<TypedUpdate<T>>, Error> {
         Ok(self.store.watch_prefix(prefix).await?.converting(self.codec.reading().of_updates()))
     }
 }

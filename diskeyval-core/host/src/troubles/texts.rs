@@ -1,5 +1,5 @@
-//! Classifies the reasons that arrive as text, from released peers and from adapters. This decides only log
-//! levels.
+//! Classifies the reasons that arrive as text, from released peers and from adapters. This decides
+//! only log levels.
 
 use diskeyval_proto::CloseReason;
 
@@ -30,8 +30,8 @@ pub(crate) fn is_mistake(why: &CloseReason, reuses_addresses: bool) -> bool {
     }
 }
 
-/// Returns `true` if an adapter gives this reason for a connection that has ended without a TLS error. A node
-/// that stops while it connects causes that.
+/// Returns `true` if an adapter gives this reason for a connection that has ended without a TLS
+/// error. A node that stops while it connects causes that.
 pub(crate) fn is_interrupted_handshake(why: &str) -> bool {
     why.contains("during the handshake")
 }
@@ -44,8 +44,10 @@ mod tests {
 
     #[test]
     fn only_mistakes_make_the_end_of_a_link_a_warning() {
-        let wrong_peer =
-            CloseReason::WrongPeer { wanted: NodeId::new("n1").expect("a name"), found: "n2".into() };
+        let wrong_peer = CloseReason::WrongPeer {
+            wanted: NodeId::new("n1").expect("a name"),
+            found: "n2".into(),
+        };
         for (why, with_fixed_members, with_discovery) in [
             (CloseReason::Stopping, false, false),
             (CloseReason::NotAMember, false, false),
@@ -89,7 +91,9 @@ mod tests {
         }
         assert!(is_warning("a reason that this release does not know"));
         assert!(is_interrupted_handshake("the other end hung up during the handshake"));
-        assert!(is_interrupted_handshake("the connection broke during the handshake: connection reset"));
+        assert!(is_interrupted_handshake(
+            "the connection broke during the handshake: connection reset"
+        ));
         assert!(!is_interrupted_handshake("no certificate was presented"));
     }
 }

@@ -13,18 +13,23 @@ use crate::transport::client_wire::ClientMessage;
 use crate::transport::{Frame, FrameDecoder, write_client, write_goodbye, write_ping};
 use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, Member, NodeId};
 
-/// Without a word of the node for this long, it is asked for one; and after the longer time it is given up. First while the
-/// client waits for something, then otherwise.
-const PATIENCE: [(Duration, Duration); 2] =
-    [(Duration::from_secs(1), Duration::from_secs(3)), (Duration::from_secs(15), Duration::from_secs(30))];
+/// Without a word of the node for this long, it is asked for one; and after the longer time it is
+/// given up. First while the client waits for something, then otherwise.
+const PATIENCE: [(Duration, Duration); 2] = [
+    (Duration::from_secs(1), Duration::from_secs(3)),
+    (Duration::from_secs(15), Duration::from_secs(30)),
+];
 
-/// A node that answers pings, but has served nothing for this long, may not reach the others. Another one may.
+/// A node that answers pings, but has served nothing for this long, may not reach the others.
+/// Another one may.
 const SERVES_WITHIN: Duration = Duration::from_secs(2);
 
-/// An observer that waits to be served gives a silent member an election timeout, but at least this long.
+/// An observer that waits to be served gives a silent member an election timeout, but at least this
+/// long.
 const LEAST_SILENCE: Duration = Duration::from_millis(750);
 
-/// A write may take longer, since it has to cross links of so many bytes a second, which the client cannot see.
+/// A write may take longer, since it has to cross links of so many bytes a second, which the client
+/// cannot see.
 const SLOWEST: u64 = 64 << 10;
 
 /// As many bytes are on their way to the node at once, and one more message.
@@ -134,16 +139,22 @@ impl Open {
             unserved: self.unserved_since.map(|since| since + serves_within),
         };
         if let (Some(timeout), Some(since)) = (election_timeout, self.unserved_since) {
-            let (quiet_since, silence) = (since.max(self.last_received), timeout.max(LEAST_SILENCE));
+            let (quiet_since, silence) =
+                (since.max(self.last_received), timeout.max(LEAST_SILENCE));
             timers.ping = timers.ping.min(quiet_since.max(self.last_ping) + silence / 4);
-            timers.silent =
-                timers.silent.min(quiet_since + silence + Duration::from_millis(bytes * 1000 / SLOWEST));
+            timers.silent = timers
+                .silent
+                .min(quiet_since + silence + Duration::from_millis(bytes * 1000 / SLOWEST));
         }
         timers
     }
 
     /// Returns when the node has to be asked for a word, or is given up.
-    pub(super) fn deadline(&self, expectation: Expectation, election_timeout: Option<Duration>) -> Instant {
+    pub(super) fn deadline(
+        &self,
+        expectation: Expectation,
+        election_timeout: Option<Duration>,
+    ) -> Instant {
         let Timers { ping, silent, unserved } = self.timers(expectation, election_timeout);
         ping.min(silent).min(unserved.unwrap_or(ping))
     }
@@ -154,7 +165,8 @@ impl Open {
         self.trouble = None;
     }
 
-    /// Asks the node for a word if it was silent. Returns an error if it was silent for too long, or does not serve.
+    /// Asks the node for a word if it was silent. Returns an error if it was silent for too long,
+    /// or does not serve.
     pub(super) fn tick(
         &mut self,
         expectation: Expectation,

@@ -1,7 +1,8 @@
 //! The nodes that a client can choose from, and the attempts to connect to one of them.
 //!
-//! A silent node costs little time: while the first attempt goes on, the next node is dialled. The client uses the first one
-//! that says welcome. An address that is given several times can have as many attempts at once: it is a name of several nodes.
+//! A silent node costs little time: while the first attempt goes on, the next node is dialled. The
+//! client uses the first one that says welcome. An address that is given several times can have as
+//! many attempts at once: it is a name of several nodes.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -83,7 +84,9 @@ impl Nodes {
         for address in addresses {
             match known.iter().position(|known| known.address == address) {
                 Some(place) => known[place].max_attempts += 1,
-                None if known.len() < MOST_NODES - MOST_LEARNED => known.push(Known::new(address, true)),
+                None if known.len() < MOST_NODES - MOST_LEARNED => {
+                    known.push(Known::new(address, true))
+                }
                 None => {}
             }
         }
@@ -126,8 +129,9 @@ impl Nodes {
     pub(super) fn learn(&mut self, members: Vec<Member>) {
         let members: Vec<(NodeId, Address)> =
             members.into_iter().filter_map(|member| Some((member.node, member.address?))).collect();
-        self.known
-            .retain(|known| known.is_given || members.iter().any(|(_, address)| *address == known.address));
+        self.known.retain(|known| {
+            known.is_given || members.iter().any(|(_, address)| *address == known.address)
+        });
         for (member, address) in members {
             let learned = self.known.iter().filter(|known| !known.is_given).count();
             if learned < MOST_LEARNED && self.known.iter().all(|known| known.address != address) {
@@ -137,15 +141,17 @@ impl Nodes {
         }
     }
 
-    /// Dials a node that has stopped serving the client after all others, under each of its addresses. If its machine has
-    /// vanished, the dial gets no answer.
+    /// Dials a node that has stopped serving the client after all others, under each of its
+    /// addresses. If its machine has vanished, the dial gets no answer.
     pub(super) fn dial_last(&mut self, node: &NodeId, address: &Address) {
         self.dials += 1;
-        let is_it = |known: &&mut Known| known.address == *address || known.member.as_ref() == Some(node);
+        let is_it =
+            |known: &&mut Known| known.address == *address || known.member.as_ref() == Some(node);
         self.known.iter_mut().filter(is_it).for_each(|known| known.dialled = self.dials);
     }
 
-    /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that have room for an attempt.
+    /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that
+    /// have room for an attempt.
     fn next(&self) -> Vec<&Known> {
         let is_free = |known: &&Known| {
             let attempts = self.attempts.iter().filter(|attempt| attempt.address == known.address);
@@ -213,7 +219,8 @@ impl Nodes {
 
     /// Ends an attempt, and returns its connection.
     fn take(&mut self, conn: ConnId) -> Option<Box<Open>> {
-        let is_it = |attempt: &Attempt| attempt.open.as_ref().is_some_and(|(open, _)| open.conn == conn);
+        let is_it =
+            |attempt: &Attempt| attempt.open.as_ref().is_some_and(|(open, _)| open.conn == conn);
         let place = self.attempts.iter().position(is_it)?;
         self.attempts.remove(place).open.map(|(open, _)| open)
     }
@@ -242,7 +249,13 @@ impl Nodes {
     }
 
     /// The connection of an attempt has ended without a welcome.
-    pub(super) fn attempt_failed(&mut self, conn: ConnId, why: String, now: Instant, prng: &mut Prng) {
+    pub(super) fn attempt_failed(
+        &mut self,
+        conn: ConnId,
+        why: String,
+        now: Instant,
+        prng: &mut Prng,
+    ) {
         if let Some(open) = self.take(conn) {
             self.failed(&open.address, open.trouble.unwrap_or(why), now, prng);
         }
@@ -257,23 +270,30 @@ impl Nodes {
 
     /// Returns the least pause between two attempts, once all nodes have failed.
     fn pause(&self) -> Option<Duration> {
-        let rounds = self.failures / self.known.iter().map(|known| known.max_attempts).sum::<u32>().max(1);
+        let rounds =
+            self.failures / self.known.iter().map(|known| known.max_attempts).sum::<u32>().max(1);
         Some((MIN_PAUSE * (1 << rounds.checked_sub(1)?.min(8))).min(self.max_pause))
     }
 
-    /// Says why there is no progress. `present` is the node that serves the client, and what it cannot do.
+    /// Says why there is no progress. `present` is the node that serves the client, and what it
+    /// cannot do.
     pub(super) fn obstacles(&self, now: Instant, present: Option<(&Address, &str)>) -> String {
         let reasons = self.known.iter().filter_map(|Known { address, trouble, .. }| {
-            let recent = trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| &why[..]);
+            let recent =
+                trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| &why[..]);
             let is_tried = self.attempts.iter().any(|attempt| attempt.address == *address);
             let present = present.filter(|(present, _)| *present == address).map(|(_, why)| why);
-            Some(format!("{address}: {}", present.or(recent).or(is_tried.then_some("no answer yet"))?))
+            Some(format!(
+                "{address}: {}",
+                present.or(recent).or(is_tried.then_some("no answer yet"))?
+            ))
         });
         // Reasons of TLS and of the other end arrive as text.
         let says = |why: &str, reason: CloseReason| why.contains(&format!("{reason}"));
-        let (refusals, others): (Vec<String>, Vec<String>) =
-            reasons.partition(|why| why.contains(" end refuses ") || says(why, CloseReason::NotANode));
-        let is_let_in = present.is_some() || others.iter().any(|why| says(why, CloseReason::NotServing));
+        let (refusals, others): (Vec<String>, Vec<String>) = reasons
+            .partition(|why| why.contains(" end refuses ") || says(why, CloseReason::NotANode));
+        let is_let_in =
+            present.is_some() || others.iter().any(|why| says(why, CloseReason::NotServing));
         let first = if refusals.is_empty() || is_let_in {
             "no node has answered in time"
         } else {
@@ -369,7 +389,8 @@ mod tests {
     fn a_name_that_is_given_several_times_has_as_many_attempts_at_once() {
         let mut prng = Prng::new(crate::prng::Seed::from_u64(1));
         let mut nodes = Nodes::new(["app"; 3].map(address).into());
-        let dials = (0..9).filter_map(|nth| nodes.dial(Instant::ZERO + HEAD_START * nth, &mut prng));
+        let dials =
+            (0..9).filter_map(|nth| nodes.dial(Instant::ZERO + HEAD_START * nth, &mut prng));
         assert_eq!(dials.count(), 3);
         assert_eq!(
             nodes.obstacles(Instant::ZERO, None),

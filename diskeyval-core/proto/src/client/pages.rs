@@ -1,4 +1,5 @@
-//! Keeps the pages of a client's scans within the limits of its node, which would refuse further ones.
+//! Keeps the pages of a client's scans within the limits of its node, which would refuse further
+//! ones.
 //!
 //! Pages that find no room are held back here, the oldest first. Other questions pass them.
 
@@ -27,7 +28,8 @@ pub(super) struct Pages {
 }
 
 impl Pages {
-    /// Returns `true` if a page may be sent now. Otherwise [`release`](Pages::release) returns it later.
+    /// Returns `true` if a page may be sent now. Otherwise [`release`](Pages::release) returns it
+    /// later.
     pub(super) fn admit(&mut self, number: u64, nth: Nth) -> bool {
         let has_room = self.has_room(nth);
         let pages = if has_room { &mut self.sent } else { &mut self.held };
@@ -51,9 +53,11 @@ impl Pages {
         let ([first, next], [_, waiting]) = (self.sent.each_ref().map(BTreeSet::len), &self.held);
         match nth {
             Nth::Next => next < MAX_PAGES_BY_STAGE[1],
-            // Each first page may begin another scan. One always passes, so that long scans do not starve short ones.
+            // Each first page may begin another scan. One always passes, so that long scans do not
+            // starve short ones.
             Nth::First => {
-                first + next + waiting.len() < if first == 0 { MOST_BEGUN } else { MAX_PAGES_BY_STAGE[0] }
+                first + next + waiting.len()
+                    < if first == 0 { MOST_BEGUN } else { MAX_PAGES_BY_STAGE[0] }
             }
         }
     }

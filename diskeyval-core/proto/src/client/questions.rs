@@ -1,8 +1,9 @@
-//! What a client has asked and does not change anything: reads, scans and watches. They are asked again until there is an
-//! answer.
+//! What a client has asked and does not change anything: reads, scans and watches. They are asked
+//! again until there is an answer.
 //!
-//! A node keeps the state of a scan for its next page, on this connection only. At another node, what the client reads to its
-//! end begins again. A scan of which the program reads one page after the other cannot: its pages are of one revision.
+//! A node keeps the state of a scan for its next page, on this connection only. At another node,
+//! what the client reads to its end begins again. A scan of which the program reads one page after
+//! the other cannot: its pages are of one revision.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,8 +25,8 @@ use crate::requests::{PendingRequests, check_bounds, check_part};
 use crate::transport::client_wire::{MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
-    ClientKey, ClusterId, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery, Refusal, Ticket,
-    Update, Versioned, millis,
+    ClientKey, ClusterId, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery, Refusal,
+    Ticket, Update, Versioned, millis,
 };
 
 /// The most questions at once.
@@ -89,7 +90,8 @@ struct Watch {
     range: KeyRange,
     after: Position,
     with_keys: bool,
-    /// Whether the node waits for news. Otherwise it answers at once with the updates that it has, as for a read.
+    /// Whether the node waits for news. Otherwise it answers at once with the updates that it has,
+    /// as for a read.
     waits: bool,
 }
 
@@ -108,8 +110,13 @@ impl AllPages {
         AllPages { scan, read, found: Vec::new(), count: 0, next: None }
     }
 
-    /// Adds the page in a reply. Returns all pages as one once they are there, or `None` if the reply has no page.
-    fn add(mut self, reply: ClientReply, connection: Connection) -> Option<ControlFlow<Page, AllPages>> {
+    /// Adds the page in a reply. Returns all pages as one once they are there, or `None` if the
+    /// reply has no page.
+    fn add(
+        mut self,
+        reply: ClientReply,
+        connection: Connection,
+    ) -> Option<ControlFlow<Page, AllPages>> {
         let page = page(&self.scan, reply, connection)?;
         self.found.extend(page.pairs);
         self.count += page.count;
@@ -132,8 +139,8 @@ fn part(scan: &Scan) -> PartOfScan {
 }
 
 impl What {
-    /// Refuses a key or range that no node allows. A node would close the connection at a frame of megabytes, and
-    /// the client would ask again until its timeout.
+    /// Refuses a key or range that no node allows. A node would close the connection at a frame of
+    /// megabytes, and the client would ask again until its timeout.
     fn check_size(&self) -> Result<(), Refusal> {
         let limits = Limits::largest();
         let check_key = |key: &Bytes| check_part("key", key.len(), limits.max_key);
@@ -148,8 +155,8 @@ impl What {
         check_bounds(range.start(), range.end(), &limits)
     }
 
-    /// Returns the question for the node at the other end of a connection, or `None` if the node does not have the page that
-    /// follows.
+    /// Returns the question for the node at the other end of a connection, or `None` if the node
+    /// does not have the page that follows.
     fn to_ask(&self, connection: Connection) -> Option<ClientQuestion> {
         let (next, scan, read) = match self {
             What::Get(key, read) => {
@@ -160,7 +167,11 @@ impl What {
             }
             What::Keys(keys, ranges, read) => {
                 let ranges = ranges.iter().map(Into::into).collect();
-                return Some(ClientQuestion::Reads { keys: keys.clone(), ranges, read: (*read).into() });
+                return Some(ClientQuestion::Reads {
+                    keys: keys.clone(),
+                    ranges,
+                    read: (*read).into(),
+                });
             }
             What::Status => return Some(ClientQuestion::Status),
             What::Watch(watch) => {
@@ -178,7 +189,8 @@ impl What {
         }
     }
 
-    /// Returns a refusal if this version of the messages lacks the question. Such a node would close the connection.
+    /// Returns a refusal if this version of the messages lacks the question. Such a node would
+    /// close the connection.
     fn refusal_in(&self, version: u16) -> Option<Refusal> {
         let since = match self {
             What::Keys(_, ranges, _) if !ranges.is_empty() => 8,
@@ -225,8 +237,8 @@ impl What {
         }
     }
 
-    /// Returns the answer when the time is over. A watch that waits has seen nothing then, which is no error. If it was reading the
-    /// keys after a gap, the next request finds the gap again.
+    /// Returns the answer when the time is over. A watch that waits has seen nothing then, which is
+    /// no error. If it was reading the keys after a gap, the next request finds the gap again.
     fn expired(self, refusal: &Refusal) -> Answer {
         if matches!(self, What::Gap(..)) && is(Mutant::GapEndsTheWatch) {
             return self.failed()(refusal.clone().into());
@@ -240,8 +252,8 @@ impl What {
         }
     }
 
-    /// Goes on with a reply: ends with the answer, or continues with the question that follows. Returns `None` if the reply does
-    /// not fit.
+    /// Goes on with a reply: ends with the answer, or continues with the question that follows.
+    /// Returns `None` if the reply does not fit.
     fn go_on(
         self,
         reply: ClientReply,
@@ -250,7 +262,9 @@ impl What {
     ) -> Option<ControlFlow<Answer, What>> {
         let view = |page: Page| View::of(page.pairs, Position::new(cluster, page.revision));
         Some(match (self, reply) {
-            (What::Get(..), ClientReply::Value(found)) => Break(Answer::Read(Ok(found.map(Versioned::from)))),
+            (What::Get(..), ClientReply::Value(found)) => {
+                Break(Answer::Read(Ok(found.map(Versioned::from))))
+            }
             (What::Keys(keys, ranges, _), reply) => {
                 let found = reply.lookups()?;
                 if found.keys.len() != keys.len() || found.ranges.len() != ranges.len() {
@@ -271,7 +285,8 @@ impl What {
                 next.map_break(|page| Answer::Viewed(Ok(view(page))))
             }
             (What::Gap(watch, pages), reply) => {
-                let next = pages.add(reply, connection)?.map_continue(|pages| What::Gap(watch, pages));
+                let next =
+                    pages.add(reply, connection)?.map_continue(|pages| What::Gap(watch, pages));
                 next.map_break(|page| Answer::Watched(Ok(Watched::Gap { view: view(page) })))
             }
             (What::Watch(_), ClientReply::Updates { updates, place }) => {
@@ -289,11 +304,13 @@ impl What {
         })
     }
 
-    /// The node does not have the page that was to follow. Begins what is read to its end again. Returns `false` if that is not
-    /// possible: the program has the former pages of a scan.
+    /// The node does not have the page that was to follow. Begins what is read to its end again.
+    /// Returns `false` if that is not possible: the program has the former pages of a scan.
     fn begins_again(&mut self) -> bool {
         match self {
-            What::Count(pages) | What::View(pages) | What::Gap(_, pages) if pages.next.is_some() => {
+            What::Count(pages) | What::View(pages) | What::Gap(_, pages)
+                if pages.next.is_some() =>
+            {
                 *pages = AllPages::new(pages.scan.clone(), pages.read);
                 true
             }
@@ -302,10 +319,12 @@ impl What {
     }
 }
 
-/// Returns how many of these keys fit into one question, beside all of the ranges. A range is of no use at another revision.
+/// Returns how many of these keys fit into one question, beside all of the ranges. A range is of no
+/// use at another revision.
 fn fitting_keys(keys: &[Bytes], ranges: &[RangeQuery]) -> Result<usize, Refusal> {
     if ranges.len() > MAX_OPERATIONS {
-        let why = format!("a transaction of a client reads at most {MAX_OPERATIONS} ranges: split it");
+        let why =
+            format!("a transaction of a client reads at most {MAX_OPERATIONS} ranges: split it");
         return Err(Refusal::BadBatch { why });
     }
     let mut bytes = ranges.iter().map(RangeQuery::bytes).sum();
@@ -350,7 +369,8 @@ impl Questions {
         self.open.is_empty()
     }
 
-    /// Returns `true` if there are questions that a node can answer at once. A watch waits for news.
+    /// Returns `true` if there are questions that a node can answer at once. A watch waits for
+    /// news.
     pub(super) fn has_reads(&self) -> bool {
         self.reads > 0
     }
@@ -370,13 +390,16 @@ impl Questions {
         let what = match request {
             Request::Get { key, read } => What::Get(key, read),
             Request::Scan { scan, read } => match scan.view() {
-                // A node of this program has read the page before. Only its view has the same revision.
+                // A node of this program has read the page before. Only its view has the same
+                // revision.
                 Some(view) => {
                     let page = Box::new(view.scan(&scan));
                     requests.answer(ticket, Answer::Scanned(Ok(page)));
                     return Ok(());
                 }
-                None if scan.count_only && scan.check().is_ok() => What::Count(AllPages::new(*scan, read)),
+                None if scan.count_only && scan.check().is_ok() => {
+                    What::Count(AllPages::new(*scan, read))
+                }
                 None => What::Page(scan, read),
             },
             Request::ViewWith { read } => What::View(AllPages::new(KeyRange::all().into(), read)),
@@ -451,7 +474,8 @@ impl Questions {
         Some(question)
     }
 
-    /// There is another connection, with this version of the messages. The node at its other end knows of no question.
+    /// There is another connection, with this version of the messages. The node at its other end
+    /// knows of no question.
     pub(super) fn repeat_all(&mut self, version: u16) {
         self.version = version;
         self.connection = self.connection.next();
@@ -488,7 +512,8 @@ impl Questions {
                 let left = question.deadline.since(self.now);
                 let at_node = match question.what {
                     What::Watch(Watch { waits: false, .. }) => Duration::ZERO,
-                    // The answer to a watch without updates has to arrive in time, too: it moves the position on.
+                    // The answer to a watch without updates has to arrive in time, too: it moves
+                    // the position on.
                     What::Watch(_) => left - (left / 2).min(WAY_BACK),
                     _ => left,
                 };
@@ -497,7 +522,12 @@ impl Questions {
                     Some(Read::AtLeast(revision)) => seen.max(revision),
                     _ => seen,
                 };
-                return Some(ClientMessage::Ask { question: number, within: millis(at_node), seen, what });
+                return Some(ClientMessage::Ask {
+                    question: number,
+                    within: millis(at_node),
+                    seen,
+                    what,
+                });
             }
             if question.what.begins_again() {
                 self.to_send.push_front(number);
@@ -518,7 +548,10 @@ impl Questions {
         if let Ok(ClientReply::Page { .. }) = answer {
             self.pages.arrived_at = Some(self.now);
         }
-        let Some(Question { ticket, mut deadline, held_since, mut what }) = self.take(number) else { return };
+        let Some(Question { ticket, mut deadline, held_since, mut what }) = self.take(number)
+        else {
+            return;
+        };
         let failed = what.failed();
         let next = match answer {
             Ok(reply) => what.go_on(reply, self.connection, cluster).unwrap_or_else(|| {
@@ -568,13 +601,18 @@ impl Questions {
     /// Ends the questions whose time is over.
     pub(super) fn expire(&mut self, refusal: &Refusal, requests: &mut PendingRequests) {
         while self.has_expired()
-            && let Some(question) = self.deadlines.pop_first().and_then(|(_, number)| self.take(number))
+            && let Some(question) =
+                self.deadlines.pop_first().and_then(|(_, number)| self.take(number))
         {
-            // The node was still sending pages in the second half of the wait, so the wait has taken the time.
+            // The node was still sending pages in the second half of the wait, so the wait has
+            // taken the time.
             let is_overloaded = (question.held_since.zip(self.pages.arrived_at))
                 .is_some_and(|(held, arrived)| self.now.since(arrived) * 2 < self.now.since(held));
-            let refusal =
-                if is_overloaded { &Refusal::Overloaded { limit: "pages at once" } } else { refusal };
+            let refusal = if is_overloaded {
+                &Refusal::Overloaded { limit: "pages at once" }
+            } else {
+                refusal
+            };
             requests.metrics.read_barriers_failed += u64::from(question.what.needs_quorum());
             requests.answer(question.ticket, question.what.expired(refusal));
         }

@@ -117,7 +117,8 @@ impl Cluster {
     /// Starts a node, which has no memory of a former process.
     fn start(&mut self, node: usize, seed: u64) {
         let port = |node: usize| 1 + u16::from(self.has_moved[node]);
-        let mut config = Config::new(NAMES[node]).expect("a good name").listen(NAMES[node], port(node));
+        let mut config =
+            Config::new(NAMES[node]).expect("a good name").listen(NAMES[node], port(node));
         for peer in (0..3).filter(|peer| *peer != node) {
             config = config.peer(NAMES[peer], NAMES[peer], port(peer)).expect("a good name");
         }
@@ -141,16 +142,18 @@ impl Cluster {
         self.world.now = self.world.now + STEP;
         for node in (0..3).filter(|node| self.late != Some(*node)) {
             for (conn, peer) in self.world.conns(node) {
-                while ![Some(node), Some(peer)].contains(&self.cut_off) && self.world.deliver(conn).is_some()
-                {
-                }
+                while ![Some(node), Some(peer)].contains(&self.cut_off)
+                    && self.world.deliver(conn).is_some()
+                {}
             }
         }
         for node in (0..3).filter(|node| self.frozen != Some(*node)) {
             for effect in self.world.turn(node) {
                 match effect {
                     Effect::Send { conn, bytes } if conn.0 >= FIRST_CONN => {
-                        self.world.nodes[node].inbox.push(Input::Drained { conn, bytes: bytes.len() });
+                        self.world.nodes[node]
+                            .inbox
+                            .push(Input::Drained { conn, bytes: bytes.len() });
                         let at = self.world.now + self.delay_to_client;
                         self.to_client.push_back((at, Input::Received { conn, bytes }));
                     }
@@ -209,7 +212,11 @@ impl Cluster {
                 let who = Identity::Node(self.world.nodes[node].id.clone());
                 self.inbox.push(Input::Opened { conn, who, origin: Origin::Dialled(dial) });
                 let who = Identity::Client("web".into());
-                self.world.nodes[node].inbox.push(Input::Opened { conn, who, origin: Origin::Accepted });
+                self.world.nodes[node].inbox.push(Input::Opened {
+                    conn,
+                    who,
+                    origin: Origin::Accepted,
+                });
             }
             Effect::Send { conn, bytes } => {
                 self.inbox.push(Input::Drained { conn, bytes: bytes.len() });
@@ -225,7 +232,10 @@ impl Cluster {
                 }
             }
             Effect::Answer { ticket, answer } => {
-                assert!(self.answers.insert(ticket, answer).is_none(), "{ticket} is answered twice");
+                assert!(
+                    self.answers.insert(ticket, answer).is_none(),
+                    "{ticket} is answered twice"
+                );
             }
             Effect::Lease { handle, valid_until } => {
                 self.valid_until.insert(handle, valid_until);
@@ -342,8 +352,9 @@ impl Cluster {
 
     fn fill(&mut self, prefix: &str, hundreds: usize) {
         for hundred in 0..hundreds {
-            let ops: Vec<Op> =
-                (0..100).map(|key| Op::set(alloc::format!("{prefix}{hundred:02}{key:02}"), "v")).collect();
+            let ops: Vec<Op> = (0..100)
+                .map(|key| Op::set(alloc::format!("{prefix}{hundred:02}{key:02}"), "v"))
+                .collect();
             assert!(self.batch(ops).is_ok());
         }
     }
@@ -361,7 +372,9 @@ fn a_client_reads_and_writes_like_a_program_of_the_node() {
         panic!()
     };
     let swap = |expect| Request::Write(Command::compare_and_set("k", expect, "2"));
-    let Answer::Written(Ok(Outcome::Mismatch { actual, .. })) = cluster.answer(swap(Expect::Absent)) else {
+    let Answer::Written(Ok(Outcome::Mismatch { actual, .. })) =
+        cluster.answer(swap(Expect::Absent))
+    else {
         panic!()
     };
     assert_eq!(actual, revision);
@@ -463,11 +476,17 @@ fn a_client_does_only_what_it_is_allowed_to() {
     assert!(cluster.batch(Op::set("jobs/1", "a")).is_ok());
     for op in [Op::set("job", "a"), Op::check_none("")] {
         let error = cluster.batch([Op::set("jobs/2", "a"), op]).expect_err("it may not");
-        assert!(error.to_string().contains("only write keys that begin with [\"jobs/\"]"), "{error}");
+        assert!(
+            error.to_string().contains("only write keys that begin with [\"jobs/\"]"),
+            "{error}"
+        );
     }
-    let scan = |range: KeyRange| Request::Scan { scan: Box::new(range.into()), read: Read::Linearizable };
+    let scan =
+        |range: KeyRange| Request::Scan { scan: Box::new(range.into()), read: Read::Linearizable };
     assert!(matches!(cluster.answer(scan(KeyRange::all())), Answer::Scanned(Err(_))));
-    let Answer::Scanned(Ok(page)) = cluster.answer(scan(KeyRange::prefix("jobs/"))) else { panic!() };
+    let Answer::Scanned(Ok(page)) = cluster.answer(scan(KeyRange::prefix("jobs/"))) else {
+        panic!()
+    };
     assert_eq!(page.pairs.len(), 1);
 
     let mut cluster = Cluster::new("web", &[reader]);
@@ -496,7 +515,8 @@ fn pages_have_one_revision_and_counts_are_whole() {
     revisions.dedup();
     assert_eq!((keys, revisions.len()), (2500, 1));
     let range = KeyRange::prefix("k00");
-    let Answer::Viewed(Ok(view)) = cluster.answer(Request::ViewOf { range, read: Read::Local }) else {
+    let Answer::Viewed(Ok(view)) = cluster.answer(Request::ViewOf { range, read: Read::Local })
+    else {
         panic!()
     };
     assert_eq!(view.len(), 100);
@@ -519,10 +539,13 @@ fn a_watch_continues_at_the_next_node_or_reports_a_gap() {
     cluster.run(Duration::from_millis(100));
     cluster.cut();
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
-    let Answer::Watched(Ok(Watched::Updates { updates, .. })) = cluster.answer_to(ticket) else { panic!() };
+    let Answer::Watched(Ok(Watched::Updates { updates, .. })) = cluster.answer_to(ticket) else {
+        panic!()
+    };
     assert_eq!(updates.len(), 1);
     assert!((0..50).all(|_| cluster.batch(Op::set("other", "value")).is_ok()));
-    let Answer::Watched(Ok(Watched::Gap { view: now })) = cluster.answer(watch(view.position())) else {
+    let Answer::Watched(Ok(Watched::Gap { view: now })) = cluster.answer(watch(view.position()))
+    else {
         panic!()
     };
     assert_eq!(now.len(), 1);
@@ -540,8 +563,11 @@ fn a_watch_that_does_not_wait_gets_the_updates_or_fails() {
     let count = |cluster: &mut Cluster, budget| {
         cluster.tickets += 1;
         let (ticket, began) = (Ticket(cluster.tickets), cluster.world.now);
-        let request =
-            Request::Watch { range: KeyRange::prefix("k"), after: view.position(), with_keys: false };
+        let request = Request::Watch {
+            range: KeyRange::prefix("k"),
+            after: view.position(),
+            with_keys: false,
+        };
         cluster.inbox.push(Input::Ask { ticket, request, budget });
         match cluster.answer_to(ticket) {
             Answer::Watched(Ok(Watched::Updates { updates, .. })) => {
@@ -565,7 +591,9 @@ fn a_watch_that_does_not_wait_gets_the_updates_or_fails() {
 fn leases_are_kept_alive_across_nodes() {
     let mut cluster = web();
     let ttl = Duration::from_secs(3);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else {
+        panic!()
+    };
     assert!(cluster.batch(Op::set("k", "1").expires(lease)).is_ok());
     for _ in 0..5 {
         cluster.run(Duration::from_secs(2));

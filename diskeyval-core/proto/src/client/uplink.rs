@@ -1,8 +1,10 @@
-//! The way of a client or an observer into the cluster: a connection to one member at a time, and the session of its writes.
+//! The way of a client or an observer into the cluster: a connection to one member at a time, and
+//! the session of its writes.
 //!
-//! 1. Writes are numbered, and sent again under the same number to the next node. The cluster applies each once.
-//! 2. The numbers belong to a session, which is a lease. A write that was sent never moves to another session: if its session
-//!    ends before there is an answer, its outcome is unknown.
+//! 1. Writes are numbered, and sent again under the same number to the next node. The cluster
+//!    applies each once.
+//! 2. The numbers belong to a session, which is a lease. A write that was sent never moves to
+//!    another session: if its session ends before there is an answer, its outcome is unknown.
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -22,8 +24,8 @@ use crate::requests::{PendingRequests, Route};
 use crate::transport::client_wire::Rejection;
 use crate::transport::{ClientMessage, Failure, WriteRejection};
 use crate::types::{
-    Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, Instant, LeaseId, Member, NodeId,
-    Payload, Refusal, Term, Timer, Write, WriteResult, millis,
+    Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, Instant, LeaseId, Member,
+    NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, millis,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -59,16 +61,23 @@ pub(super) struct Session {
 pub(super) struct OpenSession {
     pub(super) id: LeaseId,
     pub(super) renew_at: Instant,
-    /// The cluster has it until then at least, even if clocks differ. After that, nothing is sent in it before it is renewed.
+    /// The cluster has it until then at least, even if clocks differ. After that, nothing is sent
+    /// in it before it is renewed.
     valid_until: Instant,
 }
 
-/// This takes the place of an observer's goodbye, which reads like that of a member that would let the client in.
+/// This takes the place of an observer's goodbye, which reads like that of a member that would let
+/// the client in.
 const IS_OBSERVER: &str = "it is an observer, and sends clients to the members";
 
 impl Uplink {
     /// Creates an uplink whose dials have numbers above `dials`.
-    pub(crate) fn new(addresses: Vec<Address>, dials: u64, session_ttl: Duration, prng: Prng) -> Uplink {
+    pub(crate) fn new(
+        addresses: Vec<Address>,
+        dials: u64,
+        session_ttl: Duration,
+        prng: Prng,
+    ) -> Uplink {
         Uplink {
             now: Instant::ZERO,
             prng,
@@ -84,7 +93,8 @@ impl Uplink {
         }
     }
 
-    /// Lets the patience follow an election timeout, and the attempts to connect slow down further. A whole fleet makes them.
+    /// Lets the patience follow an election timeout, and the attempts to connect slow down further.
+    /// A whole fleet makes them.
     pub(crate) fn of_observer(self, election_timeout: Duration) -> Uplink {
         Uplink { election_timeout: Some(election_timeout), nodes: self.nodes.of_fleet(), ..self }
     }
@@ -99,8 +109,13 @@ impl Uplink {
     }
 
     /// Returns when something is due for the session, and for the connection.
-    pub(crate) fn deadline(&self, expectation: Expectation, requests: &PendingRequests) -> Option<Deadline> {
-        let session = self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
+    pub(crate) fn deadline(
+        &self,
+        expectation: Expectation,
+        requests: &PendingRequests,
+    ) -> Option<Deadline> {
+        let session =
+            self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
         let link = match &self.connection {
             Connection::Open(open) => Some(open.deadline(expectation, self.election_timeout)),
             Connection::None => self.nodes.deadline(),
@@ -118,7 +133,8 @@ impl Uplink {
         if let Connection::Open(open) = &self.connection { Some(open.conn) } else { None }
     }
 
-    /// Returns the way of requests. Each connection counts as another leader: what was sent before is in doubt.
+    /// Returns the way of requests. Each connection counts as another leader: what was sent before
+    /// is in doubt.
     pub(crate) fn route(&self) -> Option<Route> {
         Some(Route::There(self.node()?.clone(), Term(self.connections)))
     }
@@ -216,17 +232,31 @@ impl Uplink {
         match message {
             // A replica that is no member names the members in place of a welcome.
             ClientMessage::Members(members) => {
-                self.nodes.open(conn).into_iter().for_each(|open| open.trouble = Some(IS_OBSERVER.into()));
+                self.nodes
+                    .open(conn)
+                    .into_iter()
+                    .for_each(|open| open.trouble = Some(IS_OBSERVER.into()));
                 self.nodes.learn(members);
             }
             _ if !self.is_up(conn) => return Err(CloseReason::OutOfPlace),
             ClientMessage::Session(result) => self.session_answered(result, requests),
-            ClientMessage::Written { seq, attempt, result } => self.written(seq, attempt, result, requests),
+            ClientMessage::Written { seq, attempt, result } => {
+                self.written(seq, attempt, result, requests)
+            }
             ClientMessage::ReadBack { seq, attempt, result, value } => {
-                self.written(seq, attempt, Ok(BatchResult { value: Some(value), ..result }), requests);
+                self.written(
+                    seq,
+                    attempt,
+                    Ok(BatchResult { value: Some(value), ..result }),
+                    requests,
+                );
             }
             ClientMessage::OutOfMemory { seq, attempt, used, quota, member } => {
-                requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+                requests.refused_with(
+                    seq,
+                    attempt,
+                    Some(Refusal::OutOfMemory { used, quota, member }),
+                );
             }
             ClientMessage::Rejected { seq, attempt, why: Rejection::AsLeader(why) } => {
                 requests.refused(seq, attempt, why)
@@ -278,8 +308,9 @@ impl Uplink {
     ) {
         match result {
             Ok(result) if result.results.is_empty() => {
-                // This attempt had no effect, but others may have had one before the session ended. If the client itself has
-                // ended the write, that is the reason, and the session goes on.
+                // This attempt had no effect, but others may have had one before the session ended.
+                // If the client itself has ended the write, that is the reason, and the session
+                // goes on.
                 requests.end_if_skipped(seq);
                 let is_pending = requests.refused_with(seq, attempt, None);
                 mutate!(is_pending, EndedNumberEndsSession => true);
@@ -307,13 +338,20 @@ impl Uplink {
 
     // The session.
 
-    fn session_answered(&mut self, result: Result<Option<LeaseId>, Failure>, requests: &mut PendingRequests) {
+    fn session_answered(
+        &mut self,
+        result: Result<Option<LeaseId>, Failure>,
+        requests: &mut PendingRequests,
+    ) {
         let Some(asked) = self.session.asked.take() else { return };
         match result {
             Ok(Some(id)) => {
                 let ttl = self.session_ttl;
-                let open =
-                    OpenSession { id, renew_at: asked + ttl / 3, valid_until: asked + (ttl - ttl / 10) };
+                let open = OpenSession {
+                    id,
+                    renew_at: asked + ttl / 3,
+                    valid_until: asked + (ttl - ttl / 10),
+                };
                 self.session.open = Some(open);
                 requests.session_opened(Some(id.0));
             }
@@ -378,7 +416,8 @@ impl Uplink {
             requests.was_sent();
             let Some(operations) = content.into_operations() else { continue };
             let content = Content::Batch(operations);
-            let entry = Entry::new(Term(0), Payload::Write(Write { session, seq, floor, content })).bytes;
+            let entry =
+                Entry::new(Term(0), Payload::Write(Write { session, seq, floor, content })).bytes;
             self.session.is_used = true;
             let within = millis(deadline.since(self.now));
             self.send(ClientMessage::Write { attempt, within, entry });
@@ -418,7 +457,10 @@ impl Uplink {
     }
 
     /// Returns the next message on a connection. The message before may have ended the connection.
-    pub(crate) fn next_message(&mut self, conn: ConnId) -> Option<Result<ClientMessage, CloseReason>> {
+    pub(crate) fn next_message(
+        &mut self,
+        conn: ConnId,
+    ) -> Option<Result<ClientMessage, CloseReason>> {
         self.open_connection(conn)?.next_message().transpose()
     }
 
@@ -429,7 +471,9 @@ impl Uplink {
 
     fn opened(&mut self, conn: ConnId, who: Identity, origin: Origin, hello: ClientMessage) {
         let open = match (who, origin) {
-            (Identity::Node(node), Origin::Dialled(dial)) => self.nodes.opened(dial, conn, node, self.now),
+            (Identity::Node(node), Origin::Dialled(dial)) => {
+                self.nodes.opened(dial, conn, node, self.now)
+            }
             _ => None,
         };
         match open {
@@ -439,7 +483,12 @@ impl Uplink {
     }
 
     /// Closes a connection, and looks for another node.
-    pub(crate) fn disconnect(&mut self, conn: ConnId, why: CloseReason, requests: &mut PendingRequests) {
+    pub(crate) fn disconnect(
+        &mut self,
+        conn: ConnId,
+        why: CloseReason,
+        requests: &mut PendingRequests,
+    ) {
         let Some(open) = self.open_connection(conn) else { return };
         let text = describe_close(&why, open.trouble.as_deref());
         let closing = open.close(why);
@@ -464,7 +513,11 @@ impl Uplink {
         self.effects.push_back(Effect::Event(Event::LinkDown { peer: Identity::Node(node), why }));
     }
 
-    pub(crate) fn keep_connected(&mut self, expectation: Expectation, requests: &mut PendingRequests) {
+    pub(crate) fn keep_connected(
+        &mut self,
+        expectation: Expectation,
+        requests: &mut PendingRequests,
+    ) {
         if let Connection::Open(open) = &mut self.connection
             && let Err(why) = open.tick(expectation, self.election_timeout, self.now)
         {
@@ -488,11 +541,13 @@ impl Uplink {
     }
 }
 
-/// Says why a connection ends, for the errors of calls. `trouble` is what the node last could not do.
+/// Says why a connection ends, for the errors of calls. `trouble` is what the node last could not
+/// do.
 fn describe_close(why: &CloseReason, trouble: Option<&str>) -> String {
     match (why, trouble) {
         (CloseReason::Goodbye(why), _) => why.clone(),
-        // This client leaves a node that answers, but does not serve it. That node may well have a leader.
+        // This client leaves a node that answers, but does not serve it. That node may well have a
+        // leader.
         (CloseReason::NotServing, Some(trouble)) => trouble.into(),
         (why, _) => why.to_string(),
     }

@@ -9,13 +9,14 @@ use crate::types::{Address, CLUSTER_OF_ALONE, ConfigError, ID_OF_ALONE, NodeId};
 const LOOPBACK: &str = "127.0.0.1";
 
 impl Config {
-    /// Runs this node by itself, for development. `DISKEYVAL_ALONE=true` does the same with `from_env`.
+    /// Runs this node by itself, for development. `DISKEYVAL_ALONE=true` does the same with
+    /// `from_env`.
     ///
-    /// The node has the id `alone`, and serves at once. It does not start beside discovery or peers. It
-    /// ignores secrets, certificates and its own address, so no other node and no remote client can connect.
-    /// The monitor and the Redis port listen on loopback, at their configured ports. It refuses the directory
-    /// of a real cluster, and the nodes of a real cluster refuse its directory. To take its keys to a
-    /// cluster, restore a backup of them.
+    /// The node has the id `alone`, and serves at once. It does not start beside discovery or
+    /// peers. It ignores secrets, certificates and its own address, so no other node and no remote
+    /// client can connect. The monitor and the Redis port listen on loopback, at their configured
+    /// ports. It refuses the directory of a real cluster, and the nodes of a real cluster refuse
+    /// its directory. To take its keys to a cluster, restore a backup of them.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -36,10 +37,13 @@ impl Config {
 /// Returns the configuration with which a node runs alone. It has no credentials yet.
 ///
 /// # Errors
-/// The configuration names a cluster. Each of its replicas would run alone, and grant the same lock.
+/// The configuration names a cluster. Each of its replicas would run alone, and grant the same
+/// lock.
 pub fn without_cluster(config: &Config) -> Result<Config, ConfigError> {
     if config.discovery.is_some() {
-        return Err(ConfigError::AloneInCluster { option: "`discovery` (--discover, DISKEYVAL_DISCOVER)" });
+        return Err(ConfigError::AloneInCluster {
+            option: "`discovery` (--discover, DISKEYVAL_DISCOVER)",
+        });
     }
     if !config.peers.is_empty() {
         return Err(ConfigError::AloneInCluster {

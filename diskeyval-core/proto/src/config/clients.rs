@@ -16,8 +16,8 @@ use crate::types::{ConfigError, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
 ///
-/// The text form is `NAME` or `NAME=PREFIX`. An empty prefix is refused there and in JSON, since an unset
-/// variable leaves one.
+/// The text form is `NAME` or `NAME=PREFIX`. An empty prefix is refused there and in JSON, since an
+/// unset variable leaves one.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -33,7 +33,8 @@ use crate::types::{ConfigError, NodeId};
 #[serde(expecting = "an object such as {\"name\": \"web\", \"prefix\": \"app/\"}")]
 #[non_exhaustive]
 pub struct ClientAccess {
-    /// Name in the certificate of the client, or `*` for every client that has one of the cluster's CA.
+    /// Name in the certificate of the client, or `*` for every client that has one of the cluster's
+    /// CA.
     pub name: String,
     /// The client uses only keys that begin with this. Default: all keys.
     #[serde(default, skip_serializing_if = "String::is_empty", deserialize_with = "given_prefix")]
@@ -49,7 +50,8 @@ impl ClientAccess {
     /// # Errors
     /// [`ConfigError::BadClientName`] if no client can have this name.
     pub fn to_write(name: &str) -> Result<ClientAccess, ConfigError> {
-        let access = ClientAccess { name: name.to_string(), prefix: String::new(), read_only: false };
+        let access =
+            ClientAccess { name: name.to_string(), prefix: String::new(), read_only: false };
         access.check().map(|()| access)
     }
 
@@ -81,7 +83,9 @@ impl FromStr for ClientAccess {
     type Err = ConfigError;
 
     fn from_str(given: &str) -> Result<ClientAccess, ConfigError> {
-        let Some((name, prefix)) = given.split_once('=') else { return ClientAccess::to_write(given) };
+        let Some((name, prefix)) = given.split_once('=') else {
+            return ClientAccess::to_write(given);
+        };
         let access = ClientAccess::to_write(name)?;
         if prefix.is_empty() {
             Err(ConfigError::EmptyPrefix { name: access.name })
@@ -94,8 +98,8 @@ impl FromStr for ClientAccess {
 fn given_prefix<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     Some(String::deserialize(deserializer)?).filter(|prefix| !prefix.is_empty()).ok_or_else(|| {
         D::Error::custom(
-            "the prefix is empty, which would allow all keys: is a variable not set? To allow all keys, \
-             leave `prefix` out",
+            "the prefix is empty, which would allow all keys: is a variable not set? To allow all \
+             keys, leave `prefix` out",
         )
     })
 }
@@ -117,12 +121,13 @@ fn check_name(name: &str) -> Result<(), ConfigError> {
 }
 
 fn check_instance(name: &str) -> Result<(), ConfigError> {
-    check_name(name).map_err(|_| ConfigError::BadInstance { given: name.chars().take(80).collect() })
+    check_name(name)
+        .map_err(|_| ConfigError::BadInstance { given: name.chars().take(80).collect() })
 }
 
-/// Configuration of a client: a program that uses a cluster and is no member of it. Serde reads the names
-/// `name`, `nodes` (each `HOST:PORT`), `tls`, `tlsFiles`, `timeoutMs` and `instance`, and refuses unknown
-/// options.
+/// Configuration of a client: a program that uses a cluster and is no member of it. Serde reads the
+/// names `name`, `nodes` (each `HOST:PORT`), `tls`, `tlsFiles`, `timeoutMs` and `instance`, and
+/// refuses unknown options.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -146,7 +151,8 @@ pub struct ClientConfig {
     /// Certificate, private key and CA certificates as PEM text. This or `tls_files` is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<Tls>,
-    /// Files with certificate, private key and CA certificates. They are read again when they change.
+    /// Files with certificate, private key and CA certificates. They are read again when they
+    /// change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_files: Option<TlsFiles>,
     /// The secret of the cluster, in place of `tls` or `tls_files`. Default: none.
@@ -155,11 +161,12 @@ pub struct ClientConfig {
     /// Time limit of a read or write. Default: 2 s.
     #[serde(rename = "timeoutMs", with = "super::millis", default = "default::proposal_timeout")]
     pub timeout: Duration,
-    /// Name of this process among those that use the same certificate, for example `worker-1`. Default: none.
+    /// Name of this process among those that use the same certificate, for example `worker-1`.
+    /// Default: none.
     ///
-    /// The first write of a process ends the session of the former one with the same certificate and
-    /// instance, so nothing that the former one has sent takes effect later. **Two processes must not use an
-    /// instance at the same time**: each would end the session of the other.
+    /// The first write of a process ends the session of the former one with the same certificate
+    /// and instance, so nothing that the former one has sent takes effect later. **Two processes
+    /// must not use an instance at the same time**: each would end the session of the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
 }
@@ -211,8 +218,8 @@ impl ClientConfig {
         ClientConfig { timeout, ..self }
     }
 
-    /// Names this process among those that use the same certificate. The next process with this name replaces
-    /// it.
+    /// Names this process among those that use the same certificate. The next process with this
+    /// name replaces it.
     ///
     /// # Errors
     /// [`ConfigError::BadInstance`] if the name does not have the form of a client's name.
@@ -242,10 +249,15 @@ impl ClientConfig {
             }
         }
         if self.tls.is_some() && self.tls_files.is_some() {
-            let why = "it is given both as text (`tls`) and as a file (`tls_files`): give one of them".into();
+            let why = "it is given both as text (`tls`) and as a file (`tls_files`): give one of \
+                       them"
+                .into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
-        super::secret::check_alone(self.secret.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
+        super::secret::check_alone(
+            self.secret.as_ref(),
+            self.tls.is_some() || self.tls_files.is_some(),
+        )?;
         let session_ttl = Duration::from_secs(60);
         Ok(ClientSettings {
             name: NodeId::new(&self.name)?,
@@ -258,7 +270,8 @@ impl ClientConfig {
     }
 }
 
-/// A valid configuration of a client, as its engine takes it. Created by [`ClientConfig::validate`].
+/// A valid configuration of a client, as its engine takes it. Created by
+/// [`ClientConfig::validate`].
 #[derive(Clone, Debug)]
 pub struct ClientSettings {
     pub(crate) name: NodeId,
@@ -284,7 +297,8 @@ impl ClientSettings {
         &self.name
     }
 
-    /// Changes how long the cluster remembers the writes of a client from which nothing is heard, for tests.
+    /// Changes how long the cluster remembers the writes of a client from which nothing is heard,
+    /// for tests.
     #[cfg(any(test, feature = "inspect"))]
     pub fn set_session_ttl(&mut self, ttl: Duration) {
         self.session_ttl = ttl;
@@ -298,10 +312,16 @@ mod tests {
     #[test]
     fn access_is_read_and_written_in_the_same_form() {
         for good in ["web", "web=session/", "*", "*=a=b"] {
-            assert_eq!(good.parse::<ClientAccess>().map(|access| access.to_string()).as_deref(), Ok(good));
+            assert_eq!(
+                good.parse::<ClientAccess>().map(|access| access.to_string()).as_deref(),
+                Ok(good)
+            );
         }
         for bad in ["", "=a", "a b", "we*", "client"] {
-            assert!(matches!(bad.parse::<ClientAccess>(), Err(ConfigError::BadClientName { .. })), "{bad}");
+            assert!(
+                matches!(bad.parse::<ClientAccess>(), Err(ConfigError::BadClientName { .. })),
+                "{bad}"
+            );
         }
     }
 
@@ -311,7 +331,10 @@ mod tests {
         let config: ClientConfig = serde_json::from_str(json).expect("a configuration");
         assert_eq!((config.nodes.len(), config.timeout), (2, Duration::from_millis(500)));
         assert_eq!(serde_json::to_string(&config).expect("JSON"), json);
-        assert!(serde_json::from_str::<ClientConfig>(r#"{"name":"web","nodes":[],"timeout":5}"#).is_err());
+        assert!(
+            serde_json::from_str::<ClientConfig>(r#"{"name":"web","nodes":[],"timeout":5}"#)
+                .is_err()
+        );
     }
 
     #[test]

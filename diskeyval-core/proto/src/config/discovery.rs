@@ -15,37 +15,38 @@ use crate::types::{ConfigError, is_machine, is_zone};
 #[serde(expecting = "an object such as {\"names\": [\"app.internal:8050\"]}")]
 #[non_exhaustive]
 pub struct Discovery {
-    /// Names or addresses, each with its port. Together they must list every replica, also those that are not
-    /// ready.
+    /// Names or addresses, each with its port. Together they must list every replica, also those
+    /// that are not ready.
     pub names: Vec<Address>,
     /// The number of voters, 1 to 7. Further replicas are learners. Default: 3.
     #[serde(default = "default_voters")]
     pub voters: usize,
-    /// How long a member may be silent before the leader replaces or removes it. At least `rpcTimeoutMs`.
-    /// Default: 10 s.
+    /// How long a member may be silent before the leader replaces or removes it. At least
+    /// `rpcTimeoutMs`. Default: 10 s.
     #[serde(rename = "replaceAfterMs", with = "millis", default = "default_replace_after")]
     pub replace_after: Duration,
-    /// The failure domain of this replica, such as an availability zone: 1 to 63 letters, digits, `.`, `_` or
-    /// `-`. The leader spreads the voters evenly over the zones. Default: none.
+    /// The failure domain of this replica, such as an availability zone: 1 to 63 letters, digits,
+    /// `.`, `_` or `-`. The leader spreads the voters evenly over the zones. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// The name of the machine or container, which `status` and the status page show beside the drawn id. It
-    /// has the form of a zone. Default: adapters ask the operating system.
+    /// The name of the machine or container, which `status` and the status page show beside the
+    /// drawn id. It has the form of a zone. Default: adapters ask the operating system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_name: Option<String>,
-    /// The machine on which the container of this replica runs: 1 to 253 letters, digits, `.`, `_` or `-`.
-    /// After the zones, the leader spreads the voters over the machines. Default: `host_name`.
+    /// The machine on which the container of this replica runs: 1 to 253 letters, digits, `.`, `_`
+    /// or `-`. After the zones, the leader spreads the voters over the machines. Default:
+    /// `host_name`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
-    /// The directory does not outlive the replica. Such a replica votes only if lasting ones are lacking, and
-    /// leaves the cluster when it ends, as a memory-only one does.
+    /// The directory does not outlive the replica. Such a replica votes only if lasting ones are
+    /// lacking, and leaves the cluster when it ends, as a memory-only one does.
     /// Default: false.
     #[doc(alias = "ephemeral")]
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub temporary: bool,
-    /// How long a replica that ends waits while no successor makes progress. Before it is killed, give it 5 s
-    /// more, and the time to copy the state. A temporary voter that cannot be removed waits for as long as a
-    /// successor is connected. Default: 10 s.
+    /// How long a replica that ends waits while no successor makes progress. Before it is killed,
+    /// give it 5 s more, and the time to copy the state. A temporary voter that cannot be removed
+    /// waits for as long as a successor is connected. Default: 10 s.
     #[serde(
         rename = "handoverMs",
         with = "millis",
@@ -53,8 +54,9 @@ pub struct Discovery {
         skip_serializing_if = "is_default_handover"
     )]
     pub handover: Duration,
-    /// The time from SIGTERM until the platform kills the process. While they have a successor, temporary
-    /// voters keep their votes until `handover`, or half of this time, is left. Default: `handover`.
+    /// The time from SIGTERM until the platform kills the process. While they have a successor,
+    /// temporary voters keep their votes until `handover`, or half of this time, is left. Default:
+    /// `handover`.
     #[doc(alias = "terminationGracePeriodSeconds")]
     #[serde(
         rename = "stopGraceMs",
@@ -82,8 +84,8 @@ const fn default_replace_after() -> Duration {
 }
 
 impl Discovery {
-    /// The id in a configuration with discovery that lets the node draw its own. A node keeps that id in its
-    /// directory.
+    /// The id in a configuration with discovery that lets the node draw its own. A node keeps that
+    /// id in its directory.
     pub const DRAWN_ID: &'static str = "auto";
 
     /// Finds replicas at `HOST:PORT`, or at several of these with commas between them.
@@ -116,22 +118,38 @@ impl Discovery {
         for name in &self.names {
             name.check()?;
             if !name.can_be_dialled() {
-                return Err(ConfigError::BadAddress { given: name.to_string(), why: "nobody can dial it" });
+                return Err(ConfigError::BadAddress {
+                    given: name.to_string(),
+                    why: "nobody can dial it",
+                });
             }
         }
         if !(1..=MAX_MEMBERS).contains(&self.voters) {
-            return Err(ConfigError::BadLimit { limit: "voters", given: self.voters, must: "1 to 7" });
+            return Err(ConfigError::BadLimit {
+                limit: "voters",
+                given: self.voters,
+                must: "1 to 7",
+            });
         }
         if !(config.rpc_timeout..=Duration::from_secs(3600)).contains(&self.replace_after) {
             let must = "from rpcTimeoutMs to 1 hour";
-            return Err(ConfigError::BadTiming { option: "replaceAfterMs", given: self.replace_after, must });
+            return Err(ConfigError::BadTiming {
+                option: "replaceAfterMs",
+                given: self.replace_after,
+                must,
+            });
         }
         if !(config.election_timeout..=Duration::from_secs(3600)).contains(&self.handover) {
             let must = "from electionTimeoutMs to 1 hour";
-            return Err(ConfigError::BadTiming { option: "handoverMs", given: self.handover, must });
+            return Err(ConfigError::BadTiming {
+                option: "handoverMs",
+                given: self.handover,
+                must,
+            });
         }
-        if let Some(given) =
-            self.stop_grace.filter(|it| !(config.election_timeout..=Duration::from_secs(86_400)).contains(it))
+        if let Some(given) = self
+            .stop_grace
+            .filter(|it| !(config.election_timeout..=Duration::from_secs(86_400)).contains(it))
         {
             return Err(ConfigError::BadTiming {
                 option: "stopGraceMs",
@@ -153,9 +171,9 @@ impl Discovery {
 }
 
 impl Config {
-    /// Creates the configuration of a replica that finds the others at a DNS name, or at names and addresses
-    /// with commas between them. All replicas can have the same one. The node draws its id, and listens on
-    /// all addresses at the port of the first name.
+    /// Creates the configuration of a replica that finds the others at a DNS name, or at names and
+    /// addresses with commas between them. All replicas can have the same one. The node draws its
+    /// id, and listens on all addresses at the port of the first name.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -171,11 +189,14 @@ impl Config {
     pub fn discover(names: &str) -> Result<Config, ConfigError> {
         let discovery = Discovery::at(names)?;
         let port = discovery.names.first().map_or(0, Address::port);
-        Ok(Config { discovery: Some(discovery), ..Config::new(Discovery::DRAWN_ID)?.listen("::", port) })
+        Ok(Config {
+            discovery: Some(discovery),
+            ..Config::new(Discovery::DRAWN_ID)?.listen("::", port)
+        })
     }
 
-    /// Sets the failure domain of this replica ([`Discovery::zone`]). Without `discovery`, the node only logs
-    /// a warning.
+    /// Sets the failure domain of this replica ([`Discovery::zone`]). Without `discovery`, the node
+    /// only logs a warning.
     #[must_use]
     pub fn zone(mut self, zone: &str) -> Config {
         self.warn_without_discovery("zone");

@@ -11,9 +11,9 @@ use crate::types::{ConfigError, NodeId};
 type Others = Vec<(NodeId, Address)>;
 
 impl Config {
-    /// Sets all initial members, each with its id and `HOST:PORT`. Give every node the same list: each finds
-    /// itself in it, and listens at that address. To listen elsewhere on the same port, for example on
-    /// `0.0.0.0`, call [`listen`](Config::listen).
+    /// Sets all initial members, each with its id and `HOST:PORT`. Give every node the same list:
+    /// each finds itself in it, and listens at that address. To listen elsewhere on the same port,
+    /// for example on `0.0.0.0`, call [`listen`](Config::listen).
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -26,7 +26,8 @@ impl Config {
     /// ```
     ///
     /// # Errors
-    /// An id or an address is invalid, or the list does not name this node ([`ConfigError::NotListed`]).
+    /// An id or an address is invalid, or the list does not name this node
+    /// ([`ConfigError::NotListed`]).
     pub fn members(
         mut self,
         members: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
@@ -36,7 +37,8 @@ impl Config {
             let address: Address = address.as_ref().parse()?;
             self = self.peer(id.as_ref(), address.host(), address.port())?;
         }
-        let Some(Peer { host, port, .. }) = self.peers.iter().find(|peer| peer.node_id == self.node_id)
+        let Some(Peer { host, port, .. }) =
+            self.peers.iter().find(|peer| peer.node_id == self.node_id)
         else {
             return Err(ConfigError::NotListed { id: self.node_id });
         };
@@ -46,8 +48,12 @@ impl Config {
         Ok(self)
     }
 
-    /// Checks the peer list. Returns the address that it has for this node, if any, and the other members.
-    pub(super) fn check_peers(&self, listens_at: &Address) -> Result<(Option<Address>, Others), ConfigError> {
+    /// Checks the peer list. Returns the address that it has for this node, if any, and the other
+    /// members.
+    pub(super) fn check_peers(
+        &self,
+        listens_at: &Address,
+    ) -> Result<(Option<Address>, Others), ConfigError> {
         let mut listed: Others = Vec::with_capacity(self.peers.len());
         for peer in &self.peers {
             if listed.iter().any(|(id, _)| *id == peer.node_id) {
@@ -55,24 +61,37 @@ impl Config {
             }
             if peer.port == 0 {
                 let given = format!("{}:0", peer.host);
-                return Err(ConfigError::BadAddress { given, why: "a peer cannot be dialled at port 0" });
+                return Err(ConfigError::BadAddress {
+                    given,
+                    why: "a peer cannot be dialled at port 0",
+                });
             }
             let address = Address::new(&peer.host, peer.port)?;
             address.check()?;
             let is_own = peer.node_id == self.node_id;
             // More likely than not, such an entry was meant for another member.
-            if is_own && self.advertise.as_ref().map_or(peer.port != self.port, |own| *own != address) {
+            if is_own
+                && self.advertise.as_ref().map_or(peer.port != self.port, |own| *own != address)
+            {
                 return Err(ConfigError::PeerIsSelf { id: self.node_id.clone() });
             }
-            if (address == *listens_at && !is_own) || listed.iter().any(|(_, other)| *other == address) {
+            if (address == *listens_at && !is_own)
+                || listed.iter().any(|(_, other)| *other == address)
+            {
                 let why = "two members cannot listen at the same address";
                 return Err(ConfigError::BadAddress { given: format!("{address}"), why });
             }
             listed.push((peer.node_id.clone(), address));
         }
-        let own = listed.iter().position(|(id, _)| *id == self.node_id).map(|place| listed.remove(place).1);
+        let own = listed
+            .iter()
+            .position(|(id, _)| *id == self.node_id)
+            .map(|place| listed.remove(place).1);
         if listed.len() + 1 > MAX_MEMBERS {
-            return Err(ConfigError::TooManyMembers { given: listed.len() + 1, limit: MAX_MEMBERS });
+            return Err(ConfigError::TooManyMembers {
+                given: listed.len() + 1,
+                limit: MAX_MEMBERS,
+            });
         }
         listed.small_sort();
         Ok((own, listed))
@@ -98,7 +117,8 @@ mod tests {
                 let settings = config.validate().expect("a good configuration");
                 assert_eq!(settings.announced, address.parse().ok());
                 assert!(
-                    settings.peers.len() == 2 && settings.peers.iter().all(|(peer, _)| peer.as_str() != id)
+                    settings.peers.len() == 2
+                        && settings.peers.iter().all(|(peer, _)| peer.as_str() != id)
                 );
             }
         }

@@ -1,5 +1,5 @@
-//! The named options of a node. Flags of the command, its variables and `Config::from_env` are all applied by
-//! [`apply`].
+//! The named options of a node. Flags of the command, its variables and `Config::from_env` are all
+//! applied by [`apply`].
 
 #[cfg(feature = "paths")]
 mod of_clients;
@@ -18,8 +18,8 @@ pub use table::{OPTIONS, use_certificates};
 /// An option of a node.
 #[derive(Debug)]
 pub struct NodeOption {
-    /// The flag without its dashes, and after a space the form of its value. A switch has no value, and a
-    /// list ends with `...`.
+    /// The flag without its dashes, and after a space the form of its value. A switch has no value,
+    /// and a list ends with `...`.
     form: &'static str,
     /// What the option does.
     pub help: &'static str,
@@ -55,12 +55,13 @@ pub struct RemovedOption {
     pub remedy: &'static str,
 }
 
-/// The options that the release before had. The message for an unknown option would suggest another one in
-/// their place.
+/// The options that the release before had. The message for an unknown option would suggest another
+/// one in their place.
 pub const REMOVED: [RemovedOption; 1] = [RemovedOption {
     flag: "hold-level",
     field: "holdLevel",
-    remedy: "this option is gone, so remove it. Going back to the release before works until the first count or append",
+    remedy: "this option is gone, so remove it. Going back to the release before works until the \
+             first count or append",
 }];
 
 /// The ways to find the other nodes, and the kinds of credentials. A node has one of each.
@@ -95,7 +96,8 @@ impl NodeOption {
     }
 }
 
-/// An option with a value, or with one item of its list. It has no `Debug`, since the value may be a secret.
+/// An option with a value, or with one item of its list. It has no `Debug`, since the value may be
+/// a secret.
 #[derive(Clone)]
 pub struct Given {
     /// The option.
@@ -107,7 +109,8 @@ pub struct Given {
 }
 
 impl Given {
-    /// Returns the name of an option in the way in which this one was given: as a flag, or as a variable.
+    /// Returns the name of an option in the way in which this one was given: as a flag, or as a
+    /// variable.
     pub fn spell(&self, name: &str) -> String {
         if self.is_variable { variables::name_of(name) } else { format!("--{name}") }
     }
@@ -117,13 +120,16 @@ impl Given {
         match why {
             Unusable::Value(why) => why.clone(),
             Unusable::Needs(other) => format!("it needs {}", self.spell(other)),
-            Unusable::Excludes(other) => format!("{} is set, too: remove one of them", self.spell(other)),
+            Unusable::Excludes(other) => {
+                format!("{} is set, too: remove one of them", self.spell(other))
+            }
         }
     }
 
     fn apply(&self, config: &mut Config, all: &[Given]) -> Result<(), Unusable> {
-        let is_rival =
-            |name: &&str| CREDENTIALS.contains(name) && all.iter().any(|other| other.option.name() == *name);
+        let is_rival = |name: &&str| {
+            CREDENTIALS.contains(name) && all.iter().any(|other| other.option.name() == *name)
+        };
         if let Some(other) = self.option.alternatives().find(is_rival) {
             return Err(Unusable::Excludes(other));
         }
@@ -134,8 +140,8 @@ impl Given {
 
 /// Applies options to a configuration. Returns those that cannot be applied.
 pub fn apply<'g>(config: &mut Config, given: &'g [Given]) -> Vec<(&'g Given, Unusable)> {
-    let in_order =
-        NodeOption::all().flat_map(|option| given.iter().filter(|one| one.option.form == option.form));
+    let in_order = NodeOption::all()
+        .flat_map(|option| given.iter().filter(|one| one.option.form == option.form));
     let mut unusable: Vec<_> =
         in_order.filter_map(|one| Some((one, one.apply(config, given).err()?))).collect();
     // A program that runs alone keeps the other options of its cluster.

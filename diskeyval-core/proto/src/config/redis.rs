@@ -28,7 +28,8 @@ use crate::types::ConfigError;
 pub struct Redis {
     /// Address to listen on. Port 0 takes a free one.
     pub listen: Address,
-    /// Password that clients must give. Without passwords or client certificates, only this machine can connect.
+    /// Password that clients must give. Without passwords or client certificates, only this machine
+    /// can connect.
     #[serde(default, deserialize_with = "secret", skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
     /// Whether clients [read by lease](crate::Read::Lease) unless they ask for something else.
@@ -37,29 +38,34 @@ pub struct Redis {
     /// A file whose only line takes the place of `password`. The node watches the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_file: Option<String>,
-    /// A file with a line for each user, such as `web write=app/ read=flags/ password=old password=new`. The node watches the file.
+    /// A file with a line for each user, such as
+    /// `web write=app/ read=flags/ password=old password=new`. The node watches the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_file: Option<String>,
     /// Encrypts all connections. Without it, passwords and data travel as plain text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<RedisTls>,
-    /// The address that the node gives as a sentinel. By default, it is the one to which the client has connected.
+    /// The address that the node gives as a sentinel. By default, it is the one to which the client
+    /// has connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<Address>,
-    /// The sentinels of all nodes, for libraries that ask a sentinel for the others: the Redis ports, or else the sentinel ports.
+    /// The sentinels of all nodes, for libraries that ask a sentinel for the others: the Redis
+    /// ports, or else the sentinel ports.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sentinels: Vec<Address>,
-    /// Address of a second port that is only a sentinel, also by `ROLE` and `INFO`. Some libraries demand that. It has the same
-    /// passwords and TLS settings.
+    /// Address of a second port that is only a sentinel, also by `ROLE` and `INFO`. Some libraries
+    /// demand that. It has the same passwords and TLS settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sentinel: Option<Address>,
 }
 
-/// TLS at the port for Redis clients. By default, it is TLS 1.3, shows the certificate of the node and asks for none. The node watches
-/// the files.
+/// TLS at the port for Redis clients. By default, it is TLS 1.3, shows the certificate of the node
+/// and asks for none. The node watches the files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-#[serde(expecting = "an object: {} for the certificate of the node, or {\"cert\": FILE, \"key\": FILE}")]
+#[serde(
+    expecting = "an object: {} for the certificate of the node, or {\"cert\": FILE, \"key\": FILE}"
+)]
 #[non_exhaustive]
 pub struct RedisTls {
     /// PEM file with another certificate, followed by its intermediates.
@@ -68,7 +74,8 @@ pub struct RedisTls {
     pub key: Option<String>,
     /// PEM file with CA certificates. Each client must show a certificate of one of them.
     pub client_ca: Option<String>,
-    /// Whether clients may use TLS 1.2, too. This needs the feature `tls12` of the adapter. Nodes use TLS 1.3 among themselves.
+    /// Whether clients may use TLS 1.2, too. This needs the feature `tls12` of the adapter. Nodes
+    /// use TLS 1.3 among themselves.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub tls12: bool,
 }
@@ -98,7 +105,8 @@ impl Redis {
         Redis { password: Some(password.to_string()), ..self }
     }
 
-    /// Checks what can be known without looking up a name: whether the addresses can be used, and whether they need a password.
+    /// Checks what can be known without looking up a name: whether the addresses can be used, and
+    /// whether they need a password.
     pub(super) fn check(&self) -> Result<(), ConfigError> {
         [&self.listen]
             .into_iter()
@@ -115,11 +123,16 @@ impl Redis {
         })
     }
 
-    /// Checks that other machines cannot connect to one of the addresses that it listens on without a password.
+    /// Checks that other machines cannot connect to one of the addresses that it listens on without
+    /// a password.
     pub(crate) fn check_password(&self, address: &Address, ip: IpAddr) -> Result<(), ConfigError> {
         let client_ca = self.tls.as_ref().and_then(|tls| tls.client_ca.as_ref());
-        let guards =
-            [self.password.as_ref(), self.password_file.as_ref(), self.users_file.as_ref(), client_ca];
+        let guards = [
+            self.password.as_ref(),
+            self.password_file.as_ref(),
+            self.users_file.as_ref(),
+            client_ca,
+        ];
         if guards == [None; 4] && !ip.to_canonical().is_loopback() {
             return Err(ConfigError::OpenRedis { address: address.clone() });
         }
@@ -136,5 +149,6 @@ impl fmt::Debug for Redis {
 
 /// Reads a password. The derived error would quote what is there instead of a text.
 fn secret<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
-    Option::deserialize(from).map_err(|_| D::Error::custom("the password is no text: put it in quotes"))
+    Option::deserialize(from)
+        .map_err(|_| D::Error::custom("the password is no text: put it in quotes"))
 }

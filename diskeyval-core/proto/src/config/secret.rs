@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::{ClientConfig, Config};
 use crate::types::ConfigError;
 
-/// Where a node or client finds the secrets of its cluster: 64 hexadecimal digits on each line. The first
-/// secret issues the certificate of the process, and all are trusted.
+/// Where a node or client finds the secrets of its cluster: 64 hexadecimal digits on each line. The
+/// first secret issues the certificate of the process, and all are trusted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -28,9 +28,13 @@ impl fmt::Debug for Secret {
 }
 
 /// Refuses a secret beside certificates.
-pub(super) fn check_alone(secret: Option<&Secret>, has_certificates: bool) -> Result<(), ConfigError> {
+pub(super) fn check_alone(
+    secret: Option<&Secret>,
+    has_certificates: bool,
+) -> Result<(), ConfigError> {
     if secret.is_some() && has_certificates {
-        let why = "it takes the place of certificates: remove either the secret, or `tls` and `tlsFiles`";
+        let why =
+            "it takes the place of certificates: remove either the secret, or `tls` and `tlsFiles`";
         return Err(ConfigError::BadSecret { why: why.into() });
     }
     Ok(())
@@ -51,8 +55,8 @@ impl Config {
 }
 
 impl ClientConfig {
-    /// Derives the certificate of this client from the secret of the cluster in this file. Any holder of the
-    /// secret can act as any client, and as a node.
+    /// Derives the certificate of this client from the secret of the cluster in this file. Any
+    /// holder of the secret can act as any client, and as a node.
     #[must_use]
     pub fn secret_file(self, path: &str) -> ClientConfig {
         ClientConfig { secret: Some(Secret::File(path.to_string())), ..self }

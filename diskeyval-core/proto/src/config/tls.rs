@@ -22,8 +22,8 @@ pub struct Tls {
 }
 
 impl<'de> Deserialize<'de> for Tls {
-    /// Works like a derived implementation, except for the error about a string in place of the object: the
-    /// derived one would quote the string, which may be a private key.
+    /// Works like a derived implementation, except for the error about a string in place of the
+    /// object: the derived one would quote the string, which may be a private key.
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Tls, D::Error> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "an object with the texts `cert`, `key` and `ca`")]
@@ -55,7 +55,8 @@ impl<'de> Deserialize<'de> for Tls {
             }
         }
 
-        let Parts { cert, key, ca } = from.deserialize_struct("Tls", &["cert", "key", "ca"], Reader)?;
+        let Parts { cert, key, ca } =
+            from.deserialize_struct("Tls", &["cert", "key", "ca"], Reader)?;
         Ok(Tls { cert, key, ca })
     }
 }
@@ -71,8 +72,8 @@ impl fmt::Debug for Tls {
 }
 
 /// Names of PEM files with certificate, private key and CA certificates. Adapters check them every
-/// `look_every`, and on request. If new files are invalid or do not match each other, the old certificates
-/// stay in use.
+/// `look_every`, and on request. If new files are invalid or do not match each other, the old
+/// certificates stay in use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[serde(expecting = "an object such as {\"cert\": FILE, \"key\": FILE, \"ca\": FILE}")]
@@ -80,7 +81,8 @@ impl fmt::Debug for Tls {
 pub struct TlsFiles {
     /// File with the certificate of this node, followed by its intermediates, if any.
     pub cert: String,
-    /// File with the private key of this node (PKCS#8, SEC1 or PKCS#1). It can be the same file as `cert`.
+    /// File with the private key of this node (PKCS#8, SEC1 or PKCS#1). It can be the same file as
+    /// `cert`.
     pub key: String,
     /// File with the CA certificates that this node trusts.
     pub ca: String,

@@ -1,6 +1,6 @@
 //! Runs a cluster whose replicas find each other by discovery: bootstraps it, keeps enough voters
-//! and learners, and reports its decisions. A replica resolves the discovery name, and *probes* each address
-//! to learn which replica runs there.
+//! and learners, and reports its decisions. A replica resolves the discovery name, and *probes*
+//! each address to learn which replica runs there.
 //!
 //! The rules are in `fleet/`. This part collects their facts, and carries their steps out.
 
@@ -33,8 +33,8 @@ pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 pub(super) use obstacles::KNEW_A_CLUSTER;
 
-/// Probe intervals for which a replica relies on a member that it has found, or on a bootstrapping node that has probed
-/// it.
+/// Probe intervals for which a replica relies on a member that it has found, or on a bootstrapping
+/// node that has probed it.
 const TRUST_INTERVALS: u32 = 3;
 
 #[derive(Clone, Debug, Hash)]
@@ -53,8 +53,8 @@ pub(super) struct Autopilot {
     observations: Observations,
     /// What each member has reported about itself, and when.
     introductions: SmallMap<NodeId, (Introduction, Instant)>,
-    /// The host names of the members in `introductions`. A name stays while its member is silent, which is
-    /// when people need it.
+    /// The host names of the members in `introductions`. A name stays while its member is silent,
+    /// which is when people need it.
     host_names: SmallMap<NodeId, String>,
     /// The linked members that have announced that they stop or leave.
     departures: SmallMap<NodeId, Notice>,
@@ -62,15 +62,15 @@ pub(super) struct Autopilot {
     catch_ups: CatchUps,
     /// The number of this node's disk operations at the last check.
     disk_ops: u64,
-    /// Since when the program is asked to release its locks. That wait is a part of the time for the
-    /// handover.
+    /// Since when the program is asked to release its locks. That wait is a part of the time for
+    /// the handover.
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
     /// The obstacles that were last reported, so that only new ones cause an event.
     obstacles: Vec<String>,
-    /// Why this node has not stopped yet. Unlike the other obstacles, this one is also reported during a
-    /// change.
+    /// Why this node has not stopped yet. Unlike the other obstacles, this one is also reported
+    /// during a change.
     handover_obstacle: Option<String>,
 }
 
@@ -103,8 +103,8 @@ fn is_temporary(node: Facts<'_>) -> bool {
     node.transport.discovery().is_some_and(|replicas| replicas.placement.is_temporary)
 }
 
-/// Returns the profile of a replica whose introduction is `age` old. The placement is a message of its own.
-/// Until it arrives, the replica counts as temporary if this node is.
+/// Returns the profile of a replica whose introduction is `age` old. The placement is a message of
+/// its own. Until it arrives, the replica counts as temporary if this node is.
 fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profile {
     let placement = introduction.placement.as_ref();
     Profile {
@@ -140,7 +140,8 @@ impl Autopilot {
 
     /// Schedules the next check, unless there is nothing to check.
     pub(super) fn schedule_check(&mut self, at: Instant, phase: &Phase) {
-        let is_needed = self.discovery.is_some() || !self.departures.is_empty() || phase.handover().is_some();
+        let is_needed =
+            self.discovery.is_some() || !self.departures.is_empty() || phase.handover().is_some();
         self.check_at = is_needed.then_some(at);
     }
 
@@ -157,7 +158,8 @@ impl Autopilot {
         })
     }
 
-    /// Bootstraps the cluster if this node may, and gives a bootstrap up if there is a cluster already.
+    /// Bootstraps the cluster if this node may, and gives a bootstrap up if there is a cluster
+    /// already.
     pub(super) fn bootstrap_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         if node.raft.is_bootstrapped() {
             return;
@@ -168,17 +170,22 @@ impl Autopilot {
         replicas.may_found = own.is_none() && !node.admission.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
             (Some(own), Some((member, other))) if own != *other => {
-                let decision = format!("gives up its bootstrap, since {member} belongs to a cluster");
+                let decision =
+                    format!("gives up its bootstrap, since {member} belongs to a cluster");
                 node.raft.drop_bootstrap();
                 node.transport.forget_founding();
                 node.report_decision(decision);
             }
             (None, _) if replicas.may_found => {
-                let Some(Ok(voters)) = self.founding(node.facts()).map(|founding| founding.check()) else {
+                let Some(Ok(voters)) = self.founding(node.facts()).map(|founding| founding.check())
+                else {
                     return;
                 };
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
-                node.report_decision(format!("bootstraps a cluster with the voters {}", names.join(", ")));
+                node.report_decision(format!(
+                    "bootstraps a cluster with the voters {}",
+                    names.join(", ")
+                ));
                 node.raft.bootstrap(voters);
                 if let Some(replicas) = node.transport.discovery_mut() {
                     replicas.may_found = false;
@@ -188,19 +195,21 @@ impl Autopilot {
         }
     }
 
-    /// Returns `true` if this replica has only met a cluster through probes, and would not know of it after a
-    /// restart.
+    /// Returns `true` if this replica has only met a cluster through probes, and would not know of
+    /// it after a restart.
     fn may_forget_cluster(&self, node: Facts<'_>, observer: &Observer) -> bool {
         node.settings.storage == StorageKind::Memory
             && node.raft.log().genesis().is_none()
             && !observer.is_active()
     }
 
-    /// Records durably that this replica has met a cluster, so that it bootstraps no other. A replica that may
-    /// forget the cluster does so once the cluster has vanished.
+    /// Records durably that this replica has met a cluster, so that it bootstraps no other. A
+    /// replica that may forget the cluster does so once the cluster has vanished.
     fn remember_or_forget_cluster(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         let may_forget = self.may_forget_cluster(node.facts(), observer);
-        let Some(replicas) = node.transport.discovery_mut().filter(|replicas| replicas.met.is_some()) else {
+        let Some(replicas) =
+            node.transport.discovery_mut().filter(|replicas| replicas.met.is_some())
+        else {
             return;
         };
         if may_forget {
@@ -225,17 +234,21 @@ impl Autopilot {
         if !in_doubt.is_empty() {
             return outlook(Pace::Calm, in_doubt);
         }
-        let Some(replicas) = node.transport.discovery() else { return outlook(Pace::Calm, Vec::new()) };
+        let Some(replicas) = node.transport.discovery() else {
+            return outlook(Pace::Calm, Vec::new());
+        };
         let mut members = replicas
             .answered()
             .filter(|(_, replica)| replica.probe.cluster().is_some() && replica.id != node.own.id);
         let (member, answer) = members.next().unzip();
-        // A replica that has just found a member is usually admitted or served within moments. Dozens of
-        // replicas may have started with it, so it does not probe more meanwhile.
-        let has_just_found = answer
-            .is_some_and(|replica| node.now.since(replica.since) < replicas.interval() * TRUST_INTERVALS);
-        let has_yielded =
-            replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * TRUST_INTERVALS);
+        // A replica that has just found a member is usually admitted or served within moments.
+        // Dozens of replicas may have started with it, so it does not probe more meanwhile.
+        let has_just_found = answer.is_some_and(|replica| {
+            node.now.since(replica.since) < replicas.interval() * TRUST_INTERVALS
+        });
+        let has_yielded = replicas
+            .yielded_at
+            .is_some_and(|at| node.now.since(at) < replicas.interval() * TRUST_INTERVALS);
         let is_outside = node.facts().belonging() < Belonging::Expected
             && (replicas.met.is_some() || node.raft.is_bootstrapped());
         let must_find_cluster =
@@ -249,7 +262,11 @@ impl Autopilot {
             Pace::Searching
         } else if node.raft.is_bootstrapped() {
             let is_linked = |id: &NodeId| *id == node.own.id || node.transport.is_linked(id);
-            if node.raft.configuration().is_majority(is_linked) { Pace::Searching } else { Pace::Isolated }
+            if node.raft.configuration().is_majority(is_linked) {
+                Pace::Searching
+            } else {
+                Pace::Isolated
+            }
         } else {
             Pace::All
         };
@@ -260,8 +277,8 @@ impl Autopilot {
         outlook(pace, focus)
     }
 
-    /// Returns the addresses of the voters that a new observer has yet to see running. The transport learns
-    /// the addresses of the voters to which the observer's member has a link.
+    /// Returns the addresses of the voters that a new observer has yet to see running. The
+    /// transport learns the addresses of the voters to which the observer's member has a link.
     fn look_for_unseen_voters(&self, node: &mut Parts<'_>, observer: &Observer) -> Vec<Address> {
         if self.has_settled {
             return Vec::new();
@@ -271,22 +288,28 @@ impl Autopilot {
         if unseen.is_empty() {
             return Vec::new();
         }
-        // The log of a cloned cluster also has addresses of production, to which its member has no links.
+        // The log of a cloned cluster also has addresses of production, to which its member has no
+        // links.
         let status = observer.status_of_member();
         let members = status.as_ref().map_or(&[][..], |status| &status.members);
         let is_linked =
             |seat: &&Seat| members.iter().any(|member| member.node_id == seat.id && member.linked);
-        let linked: Vec<Address> =
-            unseen.iter().copied().filter(is_linked).filter_map(|seat| seat.address.clone()).collect();
+        let linked: Vec<Address> = unseen
+            .iter()
+            .copied()
+            .filter(is_linked)
+            .filter_map(|seat| seat.address.clone())
+            .collect();
         let addresses = unseen.into_iter().filter_map(|seat| seat.address.clone()).collect();
         node.transport.learn_addresses(&linked);
         addresses
     }
 
-    /// Exchanges introductions with a newly linked member. Its process may run another release than the last
-    /// one.
+    /// Exchanges introductions with a newly linked member. Its process may run another release than
+    /// the last one.
     pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        let Some(introduction) = node.transport.discovery().map(|replicas| replicas.introduction(node.now))
+        let Some(introduction) =
+            node.transport.discovery().map(|replicas| replicas.introduction(node.now))
         else {
             return;
         };
@@ -330,8 +353,10 @@ impl Autopilot {
         introduction: Introduction,
     ) {
         if self.discovery.is_some() {
-            let introduction =
-                Introduction { zone: introduction.zone.filter(|zone| is_zone(zone)), ..introduction };
+            let introduction = Introduction {
+                zone: introduction.zone.filter(|zone| is_zone(zone)),
+                ..introduction
+            };
             self.introductions.insert(peer.clone(), (introduction, node.now));
         }
     }
@@ -353,12 +378,14 @@ impl Autopilot {
         }
         let introduced = self.introductions.get(id).map(|(introduction, at)| (introduction, *at));
         let probed = || {
-            let (_, replica) = replicas
-                .answered()
-                .find(|(_, replica)| replica.id == *id && replica.introduction != Introduction::default())?;
+            let (_, replica) = replicas.answered().find(|(_, replica)| {
+                replica.id == *id && replica.introduction != Introduction::default()
+            })?;
             Some((&replica.introduction, replica.probed_at))
         };
-        introduced.or_else(probed).map(|(introduction, at)| profile(node, introduction, node.now.since(at)))
+        introduced
+            .or_else(probed)
+            .map(|(introduction, at)| profile(node, introduction, node.now.since(at)))
     }
 
     pub(super) fn zone_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {
@@ -384,13 +411,15 @@ impl Autopilot {
         if self.has_settled || !node.admission.admitted {
             return;
         }
-        let is_linked =
-            |seat: &Seat| seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
-        let is_latest =
-            !members.is_joint() && node.raft.configuration().entry().index <= node.state.kv.applied();
+        let is_linked = |seat: &Seat| {
+            seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound
+        };
+        let is_latest = !members.is_joint()
+            && node.raft.configuration().entry().index <= node.state.kv.applied();
         let is_voter = members.seat(&node.own.id).is_some();
-        let sees_all_voters =
-            is_latest && members.seats.len() >= discovery.voters && members.seats.iter().all(is_linked);
+        let sees_all_voters = is_latest
+            && members.seats.len() >= discovery.voters
+            && members.seats.iter().all(is_linked);
         let has_settled = is_voter || sees_all_voters;
         mutate!(has_settled, ReadyBeforeRepair => true);
         self.has_settled = has_settled;

@@ -1,8 +1,9 @@
 //! Serves clients: programs that use the store and are no members.
 //!
-//! A request of a client becomes one of this node, as if the node's own program had made it, and its answer goes back over
-//! the connection. A write also has the number that the client has given it, and so it is applied once, even if the client
-//! has sent it by other nodes before (`kv/clients.rs`).
+//! A request of a client becomes one of this node, as if the node's own program had made it, and
+//! its answer goes back over the connection. A write also has the number that the client has given
+//! it, and so it is applied once, even if the client has sent it by other nodes before
+//! (`kv/clients.rs`).
 
 mod permissions;
 mod scans;
@@ -24,12 +25,13 @@ use crate::mutants::mutate;
 use crate::requests::{PendingRequests, Watches};
 use crate::transport::client_wire::{MAX_PAGES_BY_STAGE, Rejection};
 use crate::transport::{
-    ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
+    ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport,
+    WriteRejection,
 };
 use crate::types::{
-    Asker, Begun, Caller, Callers, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry, Error,
-    Instant, KeyRange, Latencies, LeaseAction, LeaseId, Measured, Op, OpResult, Operations, Payload,
-    RangeQuery, Refusal, Tally, Update, Write,
+    Asker, Begun, Caller, Callers, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
+    Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Measured, Op, OpResult, Operations,
+    Payload, RangeQuery, Refusal, Tally, Update, Write,
 };
 use scans::{KeptScans, NoRoom, ScanStage};
 use sessions::without_lease;
@@ -37,8 +39,8 @@ use sessions::without_lease;
 /// The longest time that a request may take.
 const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The limits of one client for pending requests (index 0) and for watches (index 1), each with its name for messages. Other clients
-/// and the program need their share of the node's limits.
+/// The limits of one client for pending requests (index 0) and for watches (index 1), each with its
+/// name for messages. Other clients and the program need their share of the node's limits.
 const MAX_PENDING: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
 
 /// The bytes of results that a session can always keep.
@@ -63,7 +65,8 @@ pub(super) struct Clients {
     pub(super) latencies: Latencies,
     /// Statistics by name: of remote clients (index 0), and of observers (index 1).
     callers: [Callers; 2],
-    /// The locks that clients have released by force, newest first: the revision, the name of the client, and the key.
+    /// The locks that clients have released by force, newest first: the revision, the name of the
+    /// client, and the key.
     pub(super) forced_releases: VecDeque<(u64, String, String)>,
 }
 
@@ -88,7 +91,8 @@ pub(super) struct Server<'e> {
     pub(super) requests: &'e mut PendingRequests,
 }
 
-/// A request that a node carries out for a client, as if its own program had made it, and its time limit.
+/// A request that a node carries out for a client, as if its own program had made it, and its time
+/// limit.
 pub(super) type Forwarded = (Asker, Request, Duration);
 
 /// What a client waits for.
@@ -136,7 +140,8 @@ impl Clients {
     /// Changes the statistics of a client.
     fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {
         if let Some((name, _)) = server.transport.clients.client(conn) {
-            self.callers[usize::from(server.transport.clients.is_observer(conn))].update(name, change);
+            self.callers[usize::from(server.transport.clients.is_observer(conn))]
+                .update(name, change);
         }
     }
 
@@ -156,7 +161,11 @@ impl Clients {
             && begun.key().starts_with(crate::types::lock_key::PREFIX)
         {
             self.forced_releases.truncate(MAX_FORCED_RELEASES - 1);
-            self.forced_releases.push_front((done.revision, name.into(), crate::text::escape(begun.key())));
+            self.forced_releases.push_front((
+                done.revision,
+                name.into(),
+                crate::text::escape(begun.key()),
+            ));
         }
     }
 
@@ -218,7 +227,10 @@ impl Clients {
         for key in keys {
             server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
         }
-        ranges.iter().try_for_each(|query| server.check_reads(conn, &query.range)).map_err(forbidden)
+        ranges
+            .iter()
+            .try_for_each(|query| server.check_reads(conn, &query.range))
+            .map_err(forbidden)
     }
 
     /// Returns an error if this client may not make this write, or not now.
@@ -239,8 +251,14 @@ impl Clients {
         Ok(())
     }
 
-    /// Drops the scans that clients have not continued in time, and the scans that keep more than `max_pinned_bytes` bytes alive.
-    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, max_pinned_bytes: impl FnOnce() -> usize) {
+    /// Drops the scans that clients have not continued in time, and the scans that keep more than
+    /// `max_pinned_bytes` bytes alive.
+    pub(super) fn expire(
+        &mut self,
+        now: Instant,
+        kv: &Machine,
+        max_pinned_bytes: impl FnOnce() -> usize,
+    ) {
         if !self.scans.is_empty() {
             self.scans.expire(now);
             self.scans.limit_memory(kv, max_pinned_bytes());
@@ -259,7 +277,8 @@ impl Clients {
         self.counts.remove(&conn);
     }
 
-    /// Handles a message of a client. Returns the request in it that the node has to carry out, if any.
+    /// Handles a message of a client. Returns the request in it that the node has to carry out, if
+    /// any.
     pub(super) fn receive(
         &mut self,
         conn: ConnId,
@@ -278,8 +297,12 @@ impl Clients {
             }
             ClientMessage::Write { attempt, within, entry } => {
                 let write = Entry::parse(entry).map(|entry| entry.payload);
-                let Ok(Payload::Write(Write { session, seq, floor, content: Content::Batch(operations) })) =
-                    write
+                let Ok(Payload::Write(Write {
+                    session,
+                    seq,
+                    floor,
+                    content: Content::Batch(operations),
+                })) = write
                 else {
                     server.transport.close_client(conn, CloseReason::Malformed);
                     return None;
@@ -291,7 +314,10 @@ impl Clients {
                 if let Err(failure) = self.check_write(conn, &operations, &number, server) {
                     self.tally(conn, server, |tally| tally.refusals += 1);
                     let result = Err(failure);
-                    server.transport.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
+                    server
+                        .transport
+                        .clients
+                        .answer(conn, ClientMessage::Written { seq, attempt, result });
                     return None;
                 }
                 let client = Box::new(ClientWrite { client, number: Some(number) });
@@ -328,12 +354,15 @@ impl Clients {
             | ClientMessage::LedBy { .. }
             | ClientMessage::Rejected { .. }
             | ClientMessage::Describe(_)
-            | ClientMessage::Answer { .. } => server.transport.close_client(conn, CloseReason::OutOfPlace),
+            | ClientMessage::Answer { .. } => {
+                server.transport.close_client(conn, CloseReason::OutOfPlace)
+            }
         }
         None
     }
 
-    /// Checks a client's question against its permissions and limits, and returns the request that answers it.
+    /// Checks a client's question against its permissions and limits, and returns the request that
+    /// answers it.
     fn request_for_question(
         &mut self,
         conn: ConnId,
@@ -399,7 +428,8 @@ impl Clients {
             }
             _ => 0,
         };
-        let asked = Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes };
+        let asked =
+            Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes };
         Ok((self.add_pending(conn, asked), request))
     }
 
@@ -429,9 +459,13 @@ impl Clients {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
                 if let Err(error) = &result
                     && let Some(why) = rejection(error)
-                    && (server.transport.clients.is_observer(conn) || matches!(why, Rejection::NotYet(_)))
+                    && (server.transport.clients.is_observer(conn)
+                        || matches!(why, Rejection::NotYet(_)))
                 {
-                    server.transport.clients.answer(conn, ClientMessage::Rejected { seq, attempt, why });
+                    server
+                        .transport
+                        .clients
+                        .answer(conn, ClientMessage::Rejected { seq, attempt, why });
                     return;
                 }
                 let message = match (result, value) {
@@ -466,7 +500,9 @@ impl Clients {
         server: &Server<'_>,
     ) -> Result<ClientReply, Failure> {
         let stage = page.unwrap_or(ScanStage::Begun);
-        if stage == ScanStage::Begun && !server.transport.clients.has_room(conn, server.limits.buffer_bytes) {
+        if stage == ScanStage::Begun
+            && !server.transport.clients.has_room(conn, server.limits.buffer_bytes)
+        {
             return Err(unread_answers());
         }
         Ok(match answer {
@@ -477,9 +513,12 @@ impl Clients {
                 let page = *page.map_err(|error| failure(&error))?;
                 let next = page.next.map(|scan| self.scans.keep(conn, stage, scan, server.now));
                 let next = next.transpose().map_err(|NoRoom| {
-                    Failure::Unable("the client reads too many ranges of several pages at once".into())
+                    Failure::Unable(
+                        "the client reads too many ranges of several pages at once".into(),
+                    )
                 })?;
-                let pairs: Vec<_> = page.pairs.into_iter().map(|(key, found)| (key, found.into())).collect();
+                let pairs: Vec<_> =
+                    page.pairs.into_iter().map(|(key, found)| (key, found.into())).collect();
                 ClientReply::Page {
                     revision: page.revision,
                     pairs: Packed::of(&pairs),
@@ -497,7 +536,9 @@ impl Clients {
                 },
                 Watched::Gap { view } => ClientReply::Gap(view.position().into()),
             },
-            Answer::LookedUp(found) => ClientReply::of_lookups(found.map_err(|error| failure(&error))?),
+            Answer::LookedUp(found) => {
+                ClientReply::of_lookups(found.map_err(|error| failure(&error))?)
+            }
             Answer::Status(mut status) => {
                 if server.transport.clients.is_observer(conn) {
                     status.activity.handovers.clear();
@@ -510,8 +551,9 @@ impl Clients {
 }
 
 impl Server<'_> {
-    /// Returns how a read is served. A local read becomes linearizable if this node is still loading, or has not applied the revision
-    /// that the client has `seen` elsewhere: the client must not go back in time.
+    /// Returns how a read is served. A local read becomes linearizable if this node is still
+    /// loading, or has not applied the revision that the client has `seen` elsewhere: the client
+    /// must not go back in time.
     fn read_mode(&self, requested: Read, seen: u64) -> Read {
         if requested != Read::Local {
             return requested;
@@ -526,10 +568,12 @@ impl Server<'_> {
         self.transport.clients.answer(conn, ClientMessage::Answer { question, applied, answer });
     }
 
-    /// Returns `true` if updates can be copied into one answer. One entry can delete thousands of large values.
+    /// Returns `true` if updates can be copied into one answer. One entry can delete thousands of
+    /// large values.
     fn has_room_for(&self, updates: &[Update]) -> bool {
         let bytes: usize = updates.iter().map(update_bytes).sum();
-        let left = || self.limits.buffer_bytes.saturating_sub(self.transport.clients.unread_bytes());
+        let left =
+            || self.limits.buffer_bytes.saturating_sub(self.transport.clients.unread_bytes());
         bytes < MAX_FRAME && (bytes <= self.limits.largest_updates() || bytes <= left())
     }
 
@@ -542,7 +586,8 @@ impl Server<'_> {
     }
 }
 
-/// Returns the failure for a request that the client's permissions do not allow. A retry does not help.
+/// Returns the failure for a request that the client's permissions do not allow. A retry does not
+/// help.
 fn forbidden(why: String) -> Failure {
     Failure::Refused(why, false)
 }

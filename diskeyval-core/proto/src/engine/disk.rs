@@ -14,7 +14,8 @@ use slow_disks::DiskTimes;
 /// The directory of this node, as far as the log does not manage it.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Disk {
-    /// How many bytes the files of this node can take, from the last [`Input::Volume`](crate::Input::Volume).
+    /// How many bytes the files of this node can take, from the last
+    /// [`Input::Volume`](crate::Input::Volume).
     pub(super) volume: Option<u64>,
     /// The number of the next disk operation.
     pub(super) next_op: u64,

@@ -1,20 +1,20 @@
-//! Observers: replicas for which the cluster has no free slot. A membership has at most seven learners, and a
-//! service may have many more replicas.
+//! Observers: replicas for which the cluster has no free slot. A membership has at most seven
+//! learners, and a service may have many more replicas.
 //!
-//! An observer is a learner outside the configuration. It connects to one member, as a client does. That
-//! member sends it the *feed*: the committed entries, which the observer stores and applies like every node.
-//! No vote or commit rests on it.
+//! An observer is a learner outside the configuration. It connects to one member, as a client does.
+//! That member sends it the *feed*: the committed entries, which the observer stores and applies
+//! like every node. No vote or commit rests on it.
 //!
-//! 1. If all learner slots are taken, a replica that no leader contacts asks a member for the feed. The feed
-//!    ends when the replica is a member and has a leader.
-//! 2. Once its log says that it is no member, its requests go through that member, in a client session. They
-//!    go to the leader again when the feed ends (`requests/observers.rs`).
-//! 3. A replica that is no member has promised nothing. So it resets by itself if its files are damaged, or
-//!    if its cluster is gone and the discovery name leads to a recovered or restored one. It does not reset
-//!    for a new cluster, since it may have the last copy of the data.
+//! 1. If all learner slots are taken, a replica that no leader contacts asks a member for the feed.
+//!    The feed ends when the replica is a member and has a leader.
+//! 2. Once its log says that it is no member, its requests go through that member, in a client
+//!    session. They go to the leader again when the feed ends (`requests/observers.rs`).
+//! 3. A replica that is no member has promised nothing. So it resets by itself if its files are
+//!    damaged, or if its cluster is gone and the discovery name leads to a recovered or restored
+//!    one. It does not reset for a new cluster, since it may have the last copy of the data.
 //!
-//! An observer applies an entry without waiting for its own disk. A majority has stored that entry, and a
-//! further fsync would slow each write.
+//! An observer applies an entry without waiting for its own disk. A majority has stored that entry,
+//! and a further fsync would slow each write.
 
 mod backlog;
 mod feeds;
@@ -33,8 +33,8 @@ use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, Level, MAX_LEARNERS, NodeId, Seat, Status,
-    Term, Timer, is_successor,
+    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, Level, MAX_LEARNERS, NodeId, Seat,
+    Status, Term, Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Mode, NodeParts, Subscription};
@@ -55,8 +55,8 @@ pub(super) struct Observer {
 struct Observing {
     /// The connection to the member, and what has arrived on it.
     feed: Subscription,
-    /// Set while requests go through the member: the number of this node's writes that had ended as unknown
-    /// before that began.
+    /// Set while requests go through the member: the number of this node's writes that had ended as
+    /// unknown before that began.
     unknown_writes_before: Option<u64>,
     /// Since when no member serves this replica, while a member of another cluster answers probes.
     unserved_since: Option<Instant>,
@@ -78,8 +78,8 @@ impl Observer {
         self.active.is_some()
     }
 
-    /// Returns the leader and its term as the member of an observer knows them, once the log has caught up
-    /// with that member.
+    /// Returns the leader and its term as the member of an observer knows them, once the log has
+    /// caught up with that member.
     #[inline]
     pub(super) fn observed_leader(&self, node: Facts<'_>) -> Option<(Option<&NodeId>, Term)> {
         self.uplink()?;
@@ -92,7 +92,10 @@ impl Observer {
     }
 
     /// Returns the active subscription, and the parts of the node that it uses.
-    fn subscription<'n>(&mut self, node: &'n mut Parts<'_>) -> Option<(&mut Subscription, NodeParts<'n>)> {
+    fn subscription<'n>(
+        &mut self,
+        node: &'n mut Parts<'_>,
+    ) -> Option<(&mut Subscription, NodeParts<'n>)> {
         let subscriber = NodeParts {
             now: node.now,
             description: &node.own.description,
@@ -105,11 +108,12 @@ impl Observer {
         Some((&mut self.active.as_mut()?.feed, subscriber))
     }
 
-    /// Begins the feed if this replica needs one, and updates the addresses of the members that it may
-    /// connect to.
+    /// Begins the feed if this replica needs one, and updates the addresses of the members that it
+    /// may connect to.
     pub(super) fn start_observing_if_needed(&mut self, node: &mut Parts<'_>, may_begin: bool) {
         node.requests.check_former_session(&node.state.kv);
-        node.requests.narrow_window(node.facts().belonging() != Belonging::Member || self.active.is_some());
+        node.requests
+            .narrow_window(node.facts().belonging() != Belonging::Member || self.active.is_some());
         if self.active.is_none()
             && may_begin
             && let Some(cluster) = self.cluster_to_observe(node.facts())
@@ -132,15 +136,20 @@ impl Observer {
         node.transport.redirect_clients(redirect_to);
     }
 
-    /// Begins to connect to a member of a cluster. An *inquiry* fetches only the status, to decide about a
-    /// reset.
+    /// Begins to connect to a member of a cluster. An *inquiry* fetches only the status, to decide
+    /// about a reset.
     fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, mode: Mode) {
         let first_dial = FIRST_DIAL_ID + node.transport.reserve_dials();
-        let mut uplink = Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
-            .of_observer(node.settings.election_timeout);
+        let mut uplink =
+            Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
+                .of_observer(node.settings.election_timeout);
         uplink.wake(node.now);
-        let feed =
-            Subscription::new(cluster, uplink, mode, Level::of_protocol(node.transport.highest_version()));
+        let feed = Subscription::new(
+            cluster,
+            uplink,
+            mode,
+            Level::of_protocol(node.transport.highest_version()),
+        );
         self.active = Some(Box::new(Observing {
             feed,
             unknown_writes_before: None,
@@ -149,12 +158,14 @@ impl Observer {
         }));
     }
 
-    /// Turns to another cluster under the discovery name once no member of the observed cluster answers, and
-    /// turns back if one does.
+    /// Turns to another cluster under the discovery name once no member of the observed cluster
+    /// answers, and turns back if one does.
     fn check_cluster(&mut self, node: &mut Parts<'_>) {
         let is_outside = node.facts().belonging() == Belonging::Outside;
         let transport = &*node.transport;
-        let Some(Observing { feed, unserved_since, .. }) = self.active.as_deref_mut() else { return };
+        let Some(Observing { feed, unserved_since, .. }) = self.active.as_deref_mut() else {
+            return;
+        };
         let found_clusters = || transport.found_members().map(|(.., cluster)| cluster);
         let answers = |cluster: ClusterId| found_clusters().any(|found| found == cluster);
         let own_cluster = transport.own_probe().cluster();
@@ -172,8 +183,9 @@ impl Observer {
             *unserved_since = None;
             return;
         }
-        let is_other =
-            |cluster: &ClusterId| *cluster != feed.cluster && transport.name_means_cluster(*cluster);
+        let is_other = |cluster: &ClusterId| {
+            *cluster != feed.cluster && transport.name_means_cluster(*cluster)
+        };
         let Some(other_cluster) = found_clusters().find(is_other) else {
             *unserved_since = None;
             return;
@@ -190,14 +202,15 @@ impl Observer {
         }
     }
 
-    /// Returns the cluster to observe, if no learner slot is free and no leader contacts this replica.
+    /// Returns the cluster to observe, if no learner slot is free and no leader contacts this
+    /// replica.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
         let replicas = node.transport.discovery()?;
         let own_cluster = node.transport.own_probe().cluster();
         let is_dismissed = node.admission.removed_by.is_some()
             && node.raft.leader().is_none_or(|leader| !node.transport.is_linked(leader));
-        // A member with links would learn of its removal, unless its peers were removed with it. Then probes
-        // find members that its log lacks.
+        // A member with links would learn of its removal, unless its peers were removed with it.
+        // Then probes find members that its log lacks.
         let is_log_outdated = || {
             node.transport.found_members().any(|(_, replica, cluster)| {
                 own_cluster == Some(cluster)
@@ -227,16 +240,22 @@ impl Observer {
         };
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
         // A learner that has given its slot to another replica need not wait for a probe.
-        let was_full = node.members().is_some_and(|members| members.learners.len() + 1 >= MAX_LEARNERS);
-        let by_log = if was_full && node.belonging() == Belonging::Outside { own_cluster } else { None };
+        let was_full =
+            node.members().is_some_and(|members| members.learners.len() + 1 >= MAX_LEARNERS);
+        let by_log =
+            if was_full && node.belonging() == Belonging::Outside { own_cluster } else { None };
         let cluster = by_probe.or(by_log);
-        if cluster.is_some() && node.belonging() >= Belonging::Expected && is(Mutant::RemovedFounderWaits) {
+        if cluster.is_some()
+            && node.belonging() >= Belonging::Expected
+            && is(Mutant::RemovedFounderWaits)
+        {
             return None;
         }
         cluster
     }
 
-    /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
+    /// Returns the addresses that have to answer before this replica knows whether its cluster is
+    /// gone.
     pub(super) fn addresses_in_doubt(&self, node: Facts<'_>) -> Vec<Address> {
         let since = self.active.as_ref().and_then(|observing| observing.unserved_since);
         match (since, node.transport.discovery()) {
@@ -253,7 +272,8 @@ impl Observer {
             && !node.phase.is_ending()
     }
 
-    /// Ends the feed of a cluster that is gone. Its sessions and leases mean nothing in another one.
+    /// Ends the feed of a cluster that is gone. Its sessions and leases mean nothing in another
+    /// one.
     pub(super) fn leave_observed_cluster(&mut self, node: &mut Parts<'_>) {
         self.abandon_feed(node);
         node.requests.leave_cluster();
@@ -284,8 +304,8 @@ impl Observer {
         node.state.quota.adopt_from_status(&[], &node.own.id);
     }
 
-    /// Returns `true` if an input concerns a connection of the observer. First ends the feed if the log now
-    /// belongs to another cluster.
+    /// Returns `true` if an input concerns a connection of the observer. First ends the feed if the
+    /// log now belongs to another cluster.
     #[cold]
     pub(super) fn claims_input(&mut self, node: &mut Parts<'_>, input: &Input) -> bool {
         // Before it has a log, a replica follows any leader that admits it.
@@ -299,25 +319,26 @@ impl Observer {
         }
         let Some(observing) = &mut self.active else { return false };
         match input {
-            Input::Opened { origin: Origin::Dialled(dial), .. } | Input::DialFailed { dial, .. } => {
-                dial.0 >= FIRST_DIAL_ID
-            }
-            Input::Received { conn, .. } | Input::Drained { conn, .. } | Input::Closed { conn, .. } => {
-                observing.feed.uplink.owns(*conn)
-            }
+            Input::Opened { origin: Origin::Dialled(dial), .. }
+            | Input::DialFailed { dial, .. } => dial.0 >= FIRST_DIAL_ID,
+            Input::Received { conn, .. }
+            | Input::Drained { conn, .. }
+            | Input::Closed { conn, .. } => observing.feed.uplink.owns(*conn),
             _ => false,
         }
     }
 
-    /// Handles an input that the observer [owns](Self::owns). Returns the connection if messages may have
-    /// arrived on it.
+    /// Handles an input that the observer [owns](Self::owns). Returns the connection if messages
+    /// may have arrived on it.
     pub(super) fn take_input(&mut self, node: &mut Parts<'_>, input: Input) -> Option<ConnId> {
-        self.subscription(node).and_then(|(feed, mut subscriber)| feed.take_input(input, &mut subscriber))
+        self.subscription(node)
+            .and_then(|(feed, mut subscriber)| feed.take_input(input, &mut subscriber))
     }
 
     /// Handles the messages that have arrived, up to a complete snapshot, which is returned.
     pub(super) fn receive(&mut self, node: &mut Parts<'_>, conn: ConnId) -> Option<Snapshot> {
-        self.subscription(node).and_then(|(feed, mut subscriber)| feed.receive(conn, &mut subscriber))
+        self.subscription(node)
+            .and_then(|(feed, mut subscriber)| feed.receive(conn, &mut subscriber))
     }
 
     /// Runs the feed, and decides whether requests go through the member or to the leader.
@@ -330,7 +351,8 @@ impl Observer {
         let is_member_with_leader =
             node.facts().belonging() == Belonging::Member && node.raft.has_living_leader();
         node.transport.set_outside(node.facts().belonging() == Belonging::Outside);
-        let Some(Observing { feed, unknown_writes_before, must_reset, .. }) = self.active.as_deref_mut()
+        let Some(Observing { feed, unknown_writes_before, must_reset, .. }) =
+            self.active.as_deref_mut()
         else {
             return;
         };
@@ -342,7 +364,9 @@ impl Observer {
             Some(status) if is_damaged => {
                 *must_reset = status.members.iter().all(|member| member.node_id != node.own.id)
             }
-            Some(status) => *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0),
+            Some(status) => {
+                *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0)
+            }
         }
         if is_member_with_leader {
             if let Some(before) = *unknown_writes_before {
@@ -364,7 +388,9 @@ impl Observer {
         {
             node.requests.begin_observing(feed.uplink.route());
             *unknown_writes_before = Some(node.requests.metrics.writes_unknown);
-            node.report_decision("serves through a member, since the cluster has no place for it".into());
+            node.report_decision(
+                "serves through a member, since the cluster has no place for it".into(),
+            );
         }
         if self.uplink().is_some()
             && let Some((feed, mut subscriber)) = self.subscription(node)
@@ -377,7 +403,11 @@ impl Observer {
     #[cold]
     pub(super) fn feed_can_advance(&self, node: Facts<'_>) -> bool {
         self.active.as_ref().is_some_and(|observing| {
-            observing.feed.can_advance(node.raft, node.state.kv.applied(), node.snapshots.is_installing())
+            observing.feed.can_advance(
+                node.raft,
+                node.state.kv.applied(),
+                node.snapshots.is_installing(),
+            )
         })
     }
 
@@ -385,7 +415,11 @@ impl Observer {
     #[cold]
     pub(super) fn wake(&mut self, node: &mut Parts<'_>) {
         // Without heartbeats, turns are further apart.
-        node.state.clock.advance(node.now, node.settings.election_timeout * 4, node.state.kv.expiries());
+        node.state.clock.advance(
+            node.now,
+            node.settings.election_timeout * 4,
+            node.state.kv.expiries(),
+        );
         if let Some(observing) = &mut self.active {
             observing.feed.uplink.wake(node.now);
         }
@@ -421,8 +455,8 @@ impl Observer {
             return None;
         }
         let why = if node.raft.store().is_full() || node.snapshots.lacks_room() {
-            "the disk of this replica is full, unless its log says that too many files are open: make room, \
-             and it goes on by itself"
+            "the disk of this replica is full, unless its log says that too many files are open: \
+             make room, and it goes on by itself"
         } else {
             "this replica waits for its disk to store what it has received"
         };
@@ -434,9 +468,13 @@ impl Observer {
         let uplink = self.uplink()?;
         let why = match (uplink.node(), self.observed_leader(node)) {
             (_, Some((Some(_), _))) => return None,
-            (Some(member), Some(_)) => format!("this replica serves through {member}, which knows no leader"),
+            (Some(member), Some(_)) => {
+                format!("this replica serves through {member}, which knows no leader")
+            }
             (Some(member), None) => {
-                format!("this replica catches up with {member}, and waits for it to name the leader")
+                format!(
+                    "this replica catches up with {member}, and waits for it to name the leader"
+                )
             }
             (None, _) => {
                 format!(
@@ -448,10 +486,14 @@ impl Observer {
         self.disk_obstacle(node).or(Some(why))
     }
 
-    /// Returns the voters that a new observer has not seen running yet; `None` until it has stored the log,
-    /// and the cluster has the `wanted` number of voters. The links of its member are no evidence: a link to
-    /// a machine that has just vanished is still up.
-    pub(super) fn unseen_voters<'n>(&self, node: Facts<'n>, wanted: usize) -> Option<Vec<&'n Seat>> {
+    /// Returns the voters that a new observer has not seen running yet; `None` until it has stored
+    /// the log, and the cluster has the `wanted` number of voters. The links of its member are no
+    /// evidence: a link to a machine that has just vanished is still up.
+    pub(super) fn unseen_voters<'n>(
+        &self,
+        node: Facts<'n>,
+        wanted: usize,
+    ) -> Option<Vec<&'n Seat>> {
         if !self.active.as_ref()?.feed.is_durably_caught_up(node.raft) {
             return None;
         }
@@ -461,10 +503,12 @@ impl Observer {
         }
         let replicas = node.transport.discovery()?;
         let is_seen = |seat: &Seat| {
-            let is_in_seat =
-                |replica: &Replica| replica.id == seat.id && Some(replica.probe.incarnation) == seat.bound;
+            let is_in_seat = |replica: &Replica| {
+                replica.id == seat.id && Some(replica.probe.incarnation) == seat.bound
+            };
             // A linked member is not probed. Links remain of an admission that was never committed.
-            let is_linked = seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
+            let is_linked =
+                seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
             is_linked
                 || replicas
                     .answered()

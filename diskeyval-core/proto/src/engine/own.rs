@@ -1,4 +1,5 @@
-//! What a node knows about itself: its identity, its options, its phase, and whether it is a member.
+//! What a node knows about itself: its identity, its options, its phase, and whether it is a
+//! member.
 
 mod phase;
 
@@ -32,7 +33,13 @@ impl Own {
             address: settings.own_address.to_string(),
             secrets: Default::default(),
         };
-        Own { id: settings.node_id.clone(), incarnation, boot, version: settings.version, description }
+        Own {
+            id: settings.node_id.clone(),
+            incarnation,
+            boot,
+            version: settings.version,
+            description,
+        }
     }
 }
 
@@ -68,22 +75,22 @@ impl EngineSettings {
 pub(super) struct Admission {
     /// The applied membership names this incarnation.
     pub(super) admitted: bool,
-    /// Its storage was created to replace damaged storage. The node may have belonged to a cluster before,
-    /// so it must not bootstrap one.
+    /// Its storage was created to replace damaged storage. The node may have belonged to a cluster
+    /// before, so it must not bootstrap one.
     pub(super) is_reset: bool,
     /// The log entry that removed this node, as reported by other nodes.
     pub(super) removed_by: Option<Index>,
 }
 
 impl Admission {
-    /// Returns `true` if this node is admitted, and no member has reported a removal that it has yet to
-    /// apply.
+    /// Returns `true` if this node is admitted, and no member has reported a removal that it has
+    /// yet to apply.
     pub(super) fn is_member(&self, applied: Index) -> bool {
         self.admitted && self.removed_by.is_none_or(|by| by <= applied)
     }
 
-    /// Records that the membership at `applied` includes this node. Returns `true` if the node was not a
-    /// member before.
+    /// Records that the membership at `applied` includes this node. Returns `true` if the node was
+    /// not a member before.
     pub(super) fn admit(&mut self, applied: Index) -> bool {
         // A node that was away may have missed both its removal and the entry that added it again.
         let is_added_again = self.removed_by.is_some_and(|by| by <= applied);

@@ -56,7 +56,12 @@ impl<'e> Facts<'e> {
 
     /// Returns what the cluster expects of this node.
     pub(super) fn belonging(self) -> Belonging {
-        Belonging::of(self.admission, self.state.kv.applied(), self.in_log(), self.raft.may_still_be_needed())
+        Belonging::of(
+            self.admission,
+            self.state.kv.applied(),
+            self.in_log(),
+            self.raft.may_still_be_needed(),
+        )
     }
 }
 
@@ -79,9 +84,30 @@ pub(super) struct Parts<'e> {
 impl Parts<'_> {
     pub(super) fn facts(&self) -> Facts<'_> {
         let Parts {
-            now, phase, own, settings, admission, snapshots, raft, transport, requests, state, ..
+            now,
+            phase,
+            own,
+            settings,
+            admission,
+            snapshots,
+            raft,
+            transport,
+            requests,
+            state,
+            ..
         } = self;
-        Facts { now: *now, phase, own, settings, admission, snapshots, raft, transport, requests, state }
+        Facts {
+            now: *now,
+            phase,
+            own,
+            settings,
+            admission,
+            snapshots,
+            raft,
+            transport,
+            requests,
+            state,
+        }
     }
 
     /// Reports a decision to the program, and keeps it for the status.

@@ -106,7 +106,9 @@ impl State {
     #[cold]
     fn apply_with_journal(&mut self, index: Index, payload: Payload) -> Applied {
         let operations = match &payload {
-            Payload::Write(Write { content: Content::Batch(operations), .. }) => Some(operations.clone()),
+            Payload::Write(Write { content: Content::Batch(operations), .. }) => {
+                Some(operations.clone())
+            }
             _ => None,
         };
         let applied = self.kv.apply(index, payload);
@@ -116,8 +118,8 @@ impl State {
         applied
     }
 
-    /// Lets a request wait for the next page of the journal, or ends the journal if `scope` is `None`. A
-    /// request that was waiting gets an empty page.
+    /// Lets a request wait for the next page of the journal, or ends the journal if `scope` is
+    /// `None`. A request that was waiting gets an empty page.
     pub(super) fn read_journal(
         &mut self,
         ticket: Asker,
@@ -137,8 +139,8 @@ impl State {
             requests.answer(ticket, empty_page());
             return;
         };
-        let mut journal =
-            journal.unwrap_or_else(|| Journal::new(scope.clone(), self.kv.applied(), self.journal_bytes));
+        let mut journal = journal
+            .unwrap_or_else(|| Journal::new(scope.clone(), self.kv.applied(), self.journal_bytes));
         journal.scope = scope;
         self.journal = Some(Box::new(OpenJournal { journal, reader: Some((ticket, deadline)) }));
     }
@@ -166,7 +168,9 @@ impl State {
     pub(super) fn deadline(&self) -> Option<Instant> {
         match self.journal.as_ref().and_then(|open| open.reader) {
             None => self.watches.deadline(),
-            Some((_, reader)) => Some(self.watches.deadline().map_or(reader, |watch| watch.min(reader))),
+            Some((_, reader)) => {
+                Some(self.watches.deadline().map_or(reader, |watch| watch.min(reader)))
+            }
         }
     }
 
@@ -199,7 +203,8 @@ impl State {
     /// Reports a gap to the watches that are ahead of the cluster.
     #[cold]
     pub(super) fn end_position_check(&mut self, answer: &Answer, requests: &mut PendingRequests) {
-        let latest = if let Answer::Viewed(Ok(view)) = answer { Some(view.revision()) } else { None };
+        let latest =
+            if let Answer::Viewed(Ok(view)) = answer { Some(view.revision()) } else { None };
         for ticket in self.watches.end_check(latest) {
             requests.answer(ticket, Answer::Watched(Ok(Watched::Gap { view: self.kv.view() })));
         }

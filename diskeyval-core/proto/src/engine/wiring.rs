@@ -1,4 +1,5 @@
-//! Further `impl` blocks of [`Engine`](super::Engine), by topic. They connect the other parts, which do not know `Engine`.
+//! Further `impl` blocks of [`Engine`](super::Engine), by topic. They connect the other parts,
+//! which do not know `Engine`.
 //!
 //! | Module | Handles |
 //! |---|---|

@@ -20,7 +20,8 @@ pub(super) fn put_back(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 /// Reports full disks.
 pub(super) fn full_disks(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for member in &scene.members {
-        let says = |view: &Status| scene::member(view, member.id).is_some_and(|seen| seen.disk_full);
+        let says =
+            |view: &Status| scene::member(view, member.id).is_some_and(|seen| seen.disk_full);
         if member.view.map_or_else(|| scene.views.iter().any(|view| says(view)), says) {
             findings.push(Finding::FullDisk { node: member.id.clone() });
         }

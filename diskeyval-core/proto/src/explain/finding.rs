@@ -10,23 +10,23 @@ use crate::types::{ClusterId, Incarnation, Index, NodeId, RaftRole, Standing, Te
 
 /// A fact that the statuses show. *Source* names the fields of [`Status`] that it comes from.
 ///
-/// A member is *up* if it is admitted and running according to its own status or, without one, if another
-/// node is connected to it. Before the bootstrap, no member needs to be admitted.
+/// A member is *up* if it is admitted and running according to its own status or, without one, if
+/// another node is connected to it. Before the bootstrap, no member needs to be admitted.
 #[doc(alias = "diagnosis")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Finding {
     /// No status was given.
     NothingKnown,
-    /// The nodes belong to different clusters, which were bootstrapped separately. The other findings are
-    /// about the first one. Source: `cluster_id`.
+    /// The nodes belong to different clusters, which were bootstrapped separately. The other
+    /// findings are about the first one. Source: `cluster_id`.
     #[doc(alias = "split brain")]
     Apart {
         /// The clusters and their nodes, the cluster with the most nodes first.
         clusters: Vec<(ClusterId, Vec<NodeId>)>,
     },
-    /// There are statuses of several incarnations with the same node id. The other findings use the admitted
-    /// one, or else the latest. Source: `node_id`, `incarnation`.
+    /// There are statuses of several incarnations with the same node id. The other findings use the
+    /// admitted one, or else the latest. Source: `node_id`, `incarnation`.
     #[doc(alias = "duplicate")]
     SameName {
         /// The node id.
@@ -42,16 +42,16 @@ pub enum Finding {
         /// The nodes that lead in it.
         leaders: Vec<NodeId>,
     },
-    /// Nodes have different states after the same log entry, which means faulty hardware or a bug. Source:
-    /// `last_applied`, `state_hash`.
+    /// Nodes have different states after the same log entry, which means faulty hardware or a bug.
+    /// Source: `last_applied`, `state_hash`.
     Diverged {
         /// Index of the entry.
         at: Index,
         /// The nodes, grouped by state.
         states: Vec<Vec<NodeId>>,
     },
-    /// There is a leader, according to its own status or, without one, to that of a follower. Source: `role`,
-    /// `leader`, `term`.
+    /// There is a leader, according to its own status or, without one, to that of a follower.
+    /// Source: `role`, `leader`, `term`.
     Led {
         /// The leader.
         leader: NodeId,
@@ -89,9 +89,9 @@ pub enum Finding {
         /// The nodes.
         nodes: Vec<NodeId>,
     },
-    /// Number of members that a node reaches: those that are up and connected to it, in both directions if
-    /// they have a status. Reported for a leader that does not reach a majority, and for a single node
-    /// without a leader. Source: `members`.
+    /// Number of members that a node reaches: those that are up and connected to it, in both
+    /// directions if they have a status. Reported for a leader that does not reach a majority, and
+    /// for a single node without a leader. Source: `members`.
     Reach {
         /// The node.
         node: NodeId,
@@ -104,8 +104,8 @@ pub enum Finding {
         /// The members that it does not reach, each with the reason.
         absent: Vec<(NodeId, String)>,
     },
-    /// Fewer members are up than a majority. While the voters change, the old and the new ones each need a
-    /// majority. Source: `standing`, `incarnation`, `members`.
+    /// Fewer members are up than a majority. While the voters change, the old and the new ones each
+    /// need a majority. Source: `standing`, `incarnation`, `members`.
     #[doc(alias = "quorum")]
     NoMajority {
         /// Number of members that are up.
@@ -114,11 +114,12 @@ pub enum Finding {
         members: usize,
         /// Size of a majority.
         needed: usize,
-        /// Members that would count again after a restart: admitted, not corrupted, and with the same
-        /// incarnation.
+        /// Members that would count again after a restart: admitted, not corrupted, and with the
+        /// same incarnation.
         could_return: Vec<NodeId>,
     },
-    /// A majority of the members is up, but no node that could lead reaches a majority. Source: `members`.
+    /// A majority of the members is up, but no node that could lead reaches a majority. Source:
+    /// `members`.
     #[doc(alias = "partition")]
     Split {
         /// Number of members that are up.
@@ -148,11 +149,12 @@ pub enum Finding {
     Unheard {
         /// The member.
         node: NodeId,
-        /// The nodes that are not connected to it, each with the last error and, if known, the time since the
-        /// last contact.
+        /// The nodes that are not connected to it, each with the last error and, if known, the time
+        /// since the last contact.
         by: Vec<(NodeId, String, Option<Duration>)>,
     },
-    /// Only one of two nodes reports that they are connected. Source: `linked` of `members`, on both sides.
+    /// Only one of two nodes reports that they are connected. Source: `linked` of `members`, on
+    /// both sides.
     OneWay {
         /// The node that reports no connection.
         deaf: NodeId,
@@ -161,8 +163,8 @@ pub enum Finding {
         /// The last connection error.
         trouble: String,
     },
-    /// A follower is connected, but has not answered the leader for 10 s or more. Source: `heard` of
-    /// `members`.
+    /// A follower is connected, but has not answered the leader for 10 s or more. Source: `heard`
+    /// of `members`.
     #[doc(alias = "unresponsive")]
     Silent {
         /// The leader.
@@ -187,8 +189,8 @@ pub enum Finding {
         /// The problem, and what to do about it.
         trouble: String,
     },
-    /// A node has another incarnation than the one admitted under its id. Source: `incarnation`, `seat` of
-    /// `members`.
+    /// A node has another incarnation than the one admitted under its id. Source: `incarnation`,
+    /// `seat` of `members`.
     AnotherLife {
         /// The node.
         node: NodeId,
@@ -197,20 +199,21 @@ pub enum Finding {
         /// The admitted incarnation.
         seat: Incarnation,
     },
-    /// A node has lost log entries that it had acknowledged: its directory was restored from a copy, or lost
-    /// writes. Source: `trouble` of `members`.
+    /// A node has lost log entries that it had acknowledged: its directory was restored from a
+    /// copy, or lost writes. Source: `trouble` of `members`.
     #[doc(alias = "data loss")]
     PutBack {
         /// The node.
         node: NodeId,
     },
-    /// The disk of a node is full. Source: `disk_full` of `members`, in its own status or, without one, in
-    /// those of others.
+    /// The disk of a node is full. Source: `disk_full` of `members`, in its own status or, without
+    /// one, in those of others.
     FullDisk {
         /// The node.
         node: NodeId,
     },
-    /// No incarnation of a member is admitted, and no process waits for that. Source: `seat` of `members`.
+    /// No incarnation of a member is admitted, and no process waits for that. Source: `seat` of
+    /// `members`.
     EmptySeat {
         /// The member.
         node: NodeId,
@@ -221,8 +224,8 @@ pub enum Finding {
         /// The node.
         node: NodeId,
     },
-    /// A node lacks committed entries. Source: `last_index` in its own status or, without one, `matched` in
-    /// that of the leader; `commit_index`.
+    /// A node lacks committed entries. Source: `last_index` in its own status or, without one,
+    /// `matched` in that of the leader; `commit_index`.
     #[doc(alias = "lagging")]
     Lags {
         /// The node.
@@ -251,9 +254,10 @@ pub enum Finding {
         /// Last index in its log.
         last: Index,
     },
-    /// A candidate or leader waits an election timeout or longer for a majority to store its request or its
-    /// entries. The disks of these voters are slow, or the network is. A node reports its own slow disk as
-    /// [`Trouble`](Finding::Trouble). Source: measurements of the node, which are in no public field.
+    /// A candidate or leader waits an election timeout or longer for a majority to store its
+    /// request or its entries. The disks of these voters are slow, or the network is. A node
+    /// reports its own slow disk as [`Trouble`](Finding::Trouble). Source: measurements of the
+    /// node, which are in no public field.
     #[doc(alias = "slow disk")]
     #[non_exhaustive]
     SlowVoters {
@@ -297,8 +301,8 @@ pub enum Finding {
         /// Number of voters that the cluster shall have.
         wanted: usize,
     },
-    /// The members are in several zones, and one zone has a majority of the voters: its loss stops the
-    /// cluster. Source: `zone` of `members`.
+    /// The members are in several zones, and one zone has a majority of the voters: its loss stops
+    /// the cluster. Source: `zone` of `members`.
     #[non_exhaustive]
     MajorityInZone {
         /// The zone.
@@ -308,8 +312,8 @@ pub enum Finding {
         /// Number of all voters.
         voters: usize,
     },
-    /// The members are on several machines, and one machine has a majority of the voters: its loss stops the
-    /// cluster. Source: `machine` of `members`.
+    /// The members are on several machines, and one machine has a majority of the voters: its loss
+    /// stops the cluster. Source: `machine` of `members`.
     #[non_exhaustive]
     MajorityOnMachine {
         /// The machine.
@@ -319,8 +323,8 @@ pub enum Finding {
         /// Number of all voters.
         voters: usize,
     },
-    /// Something else keeps a node with discovery from finding replicas, or from repairing the cluster.
-    /// Source: `obstacles` of `discovery`.
+    /// Something else keeps a node with discovery from finding replicas, or from repairing the
+    /// cluster. Source: `obstacles` of `discovery`.
     #[non_exhaustive]
     DiscoveryObstacle {
         /// The node.

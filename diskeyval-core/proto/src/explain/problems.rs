@@ -1,7 +1,7 @@
 //! The one list of what an operator should look into, from the status of one node.
 //!
-//! `health`, `status`, the status page, the gauge `problems` and the log all show this list, and add nothing
-//! to it.
+//! `health`, `status`, the status page, the gauge `problems` and the log all show this list, and
+//! add nothing to it.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -21,8 +21,8 @@ use crate::types::{
 pub struct Problem {
     /// Its kind.
     pub kind: ProblemKind,
-    /// What distinguishes it from others of its kind, such as the id of a member. It stays the same while the
-    /// text changes.
+    /// What distinguishes it from others of its kind, such as the id of a member. It stays the same
+    /// while the text changes.
     pub subject: String,
     /// What is wrong, and what to do.
     pub text: String,
@@ -89,19 +89,23 @@ impl Problem {
     }
 }
 
-/// Returns the problems that a node knows of, the most important first. A node that does not serve always has
-/// one.
+/// Returns the problems that a node knows of, the most important first. A node that does not serve
+/// always has one.
 pub fn problems(status: &Status) -> Vec<Problem> {
     let (mut problems, mut of_quorum) = (Vec::new(), Vec::new());
-    // Members refuse a replica until the leader admits it, and their reasons advise commands that discovery
-    // does not need.
+    // Members refuse a replica until the leader admits it, and their reasons advise commands that
+    // discovery does not need.
     let waits = status.discovery.is_some() && matches!(status.standing, Standing::Waiting(_));
     for finding in explain(slice::from_ref(status)).findings {
         match classify(&finding) {
             None => {}
-            Some(_) if waits && matches!(finding, Finding::Stranger { .. } | Finding::Unheard { .. }) => {}
+            Some(_)
+                if waits
+                    && matches!(finding, Finding::Stranger { .. } | Finding::Unheard { .. }) => {}
             Some((ProblemKind::NoQuorum, _)) => of_quorum.push(finding),
-            Some((kind, subject)) => problems.push(Problem::new(kind, subject, text(status, &finding))),
+            Some((kind, subject)) => {
+                problems.push(Problem::new(kind, subject, text(status, &finding)))
+            }
         }
     }
     if !of_quorum.is_empty() {
@@ -121,7 +125,10 @@ pub fn problems(status: &Status) -> Vec<Problem> {
         problems.extend(lag(member));
     }
     problems.extend(
-        status.sick_members.iter().map(|(id, text)| Problem::new(ProblemKind::Machine, id, text.clone())),
+        status
+            .sick_members
+            .iter()
+            .map(|(id, text)| Problem::new(ProblemKind::Machine, id, text.clone())),
     );
     problems.extend(unfinished_rotation(status));
     problems.small_sort_by_key(|problem| problem.kind);
@@ -133,8 +140,9 @@ pub fn problems(status: &Status) -> Vec<Problem> {
 }
 
 fn unfinished_rotation(status: &Status) -> Option<Problem> {
-    let replicas =
-        status.replicas().filter(|one| one.secrets.len() > 1 && status.activity.are_secrets_settled);
+    let replicas = status
+        .replicas()
+        .filter(|one| one.secrets.len() > 1 && status.activity.are_secrets_settled);
     let mut names: Vec<String> = replicas.map(|one| one.node_id.to_string()).collect();
     let trust = match names.len() {
         0 => return None,
@@ -146,8 +154,8 @@ fn unfinished_rotation(status: &Status) -> Option<Problem> {
         }
     };
     let text = format!(
-        "a rotation of the secret is unfinished, since {} still {trust} more than one: `status` shows the \
-         secrets of each replica",
+        "a rotation of the secret is unfinished, since {} still {trust} more than one: `status` \
+         shows the secrets of each replica",
         and(&names)
     );
     Some(Problem::new(ProblemKind::UnfinishedRotation, "", text))
@@ -157,9 +165,11 @@ fn unfinished_rotation(status: &Status) -> Option<Problem> {
 fn classify(finding: &Finding) -> Option<(ProblemKind, &str)> {
     Some(match finding {
         Finding::NothingKnown | Finding::Led { .. } | Finding::Fine { .. } => return None,
-        // Under load, a log is always a little ahead of another. The leader knows which members do not keep
-        // up.
-        Finding::Uncommitted { .. } | Finding::Lags { .. } | Finding::Applies { .. } => return None,
+        // Under load, a log is always a little ahead of another. The leader knows which members do
+        // not keep up.
+        Finding::Uncommitted { .. } | Finding::Lags { .. } | Finding::Applies { .. } => {
+            return None;
+        }
         // These take the statuses of several nodes.
         Finding::Apart { .. }
         | Finding::SameName { .. }
@@ -205,26 +215,33 @@ fn text(status: &Status, finding: &Finding) -> String {
     let Finding::Standing { standing: Standing::Founding(why), .. } = finding else {
         return finding.to_string();
     };
-    let troubles = status.members.iter().filter(|member| member.part.votes()).filter_map(|member| {
-        Some(format!("{}: {}", member.node_id, member.trouble.as_ref()?))
-            .filter(|trouble| !why.contains(trouble))
-    });
+    let troubles =
+        status.members.iter().filter(|member| member.part.votes()).filter_map(|member| {
+            Some(format!("{}: {}", member.node_id, member.trouble.as_ref()?))
+                .filter(|trouble| !why.contains(trouble))
+        });
     match troubles.collect::<Vec<_>>().join("; ").as_str() {
         "" => finding.to_string(),
         troubles => format!("{finding} ({troubles})"),
     }
 }
 
-/// Returns the problem of a learner or an observer. An explanation has none, since they hold nothing up.
+/// Returns the problem of a learner or an observer. An explanation has none, since they hold
+/// nothing up.
 fn of_learner(status: &Status, member: &MemberStatus) -> Option<Problem> {
     let node = &member.node_id;
     if member.part.votes() {
         None
     } else if member.disk_full {
-        Some(Problem::new(ProblemKind::FullDisk, node, Finding::FullDisk { node: node.clone() }.to_string()))
+        Some(Problem::new(
+            ProblemKind::FullDisk,
+            node,
+            Finding::FullDisk { node: node.clone() }.to_string(),
+        ))
     } else if !member.linked && status.role == RaftRole::Leader {
         let trouble = member.trouble.as_deref().unwrap_or(scene::NOT_YET);
-        let text = format!("{} receives nothing from the learner {node} ({trouble})", status.node_id);
+        let text =
+            format!("{} receives nothing from the learner {node} ({trouble})", status.node_id);
         Some(Problem::new(ProblemKind::MemberDown, node, text))
     } else {
         None
@@ -242,7 +259,8 @@ fn lag(member: &MemberStatus) -> Option<Problem> {
     Some(Problem::new(ProblemKind::MemberLags, node, text))
 }
 
-/// Says which voters have to start, if this node reaches no majority. Recovery loses data, so it comes last.
+/// Says which voters have to start, if this node reaches no majority. Recovery loses data, so it
+/// comes last.
 fn voters_to_start(status: &Status) -> Option<String> {
     let (scene, _) = Scene::of(slice::from_ref(status)).filter(|_| has_links(status))?;
     let reach = scene.reach(status);
@@ -251,15 +269,18 @@ fn voters_to_start(status: &Status) -> Option<String> {
     }
     let missing = reach.needed - reach.counted;
     // A voter that is connected and does not count has lost its data.
-    let absent = scene.could_return(&reach).into_iter().filter(|id| !scene::is_connected_to(status, id));
-    let with_address = |id: NodeId| match scene::member(status, &id).map(|member| member.address.as_str()) {
-        None | Some("") => id.to_string(),
-        Some(address) => format!("{id} at {address}"),
-    };
+    let absent =
+        scene.could_return(&reach).into_iter().filter(|id| !scene::is_connected_to(status, id));
+    let with_address =
+        |id: NodeId| match scene::member(status, &id).map(|member| member.address.as_str()) {
+            None | Some("") => id.to_string(),
+            Some(address) => format!("{id} at {address}"),
+        };
     let absent: Vec<String> = absent.map(with_address).collect();
     if absent.len() < missing {
         return Some(
-            "too few voters are left that could come back with their data: recover one node (`recover`)"
+            "too few voters are left that could come back with their data: recover one node \
+             (`recover`)"
                 .into(),
         );
     }
@@ -271,21 +292,24 @@ fn voters_to_start(status: &Status) -> Option<String> {
     };
     let (have, their) = if missing == 1 { ("has", "its") } else { ("have", "their") };
     Some(format!(
-        "{first}{which} {} {have} to start with {their} data, and be reachable. Only if that is impossible, \
-         recover one node (`recover`)",
+        "{first}{which} {} {have} to start with {their} data, and be reachable. Only if that is \
+         impossible, recover one node (`recover`)",
         and(&absent)
     ))
 }
 
-/// Returns how many more voters can fail before the cluster stops, or `None` if this node cannot know: it is
-/// an observer, or not admitted. A voter counts if it is connected, admitted, has caught up, and can store
-/// entries.
+/// Returns how many more voters can fail before the cluster stops, or `None` if this node cannot
+/// know: it is an observer, or not admitted. A voter counts if it is connected, admitted, has
+/// caught up, and can store entries.
 pub fn tolerated_failures(status: &Status) -> Option<usize> {
-    let (scene, _) = Scene::of(slice::from_ref(status)).filter(|_| serves(status) && has_links(status))?;
+    let (scene, _) =
+        Scene::of(slice::from_ref(status)).filter(|_| serves(status) && has_links(status))?;
     let slow = &status.latencies.slow;
     let works = |seen: &MemberStatus| {
         let is_slow = match seen.node_id == status.node_id {
-            true => slow.fsync.is_some() || status.trouble.as_deref().is_some_and(SlowDisks::is_trouble),
+            true => {
+                slow.fsync.is_some() || status.trouble.as_deref().is_some_and(SlowDisks::is_trouble)
+            }
             false => slow.peers.iter().any(|(peer, _)| *peer == seen.node_id),
         };
         let is_silent = seen.heard.is_some_and(|span| span >= super::LONG);

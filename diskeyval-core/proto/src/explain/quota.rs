@@ -13,7 +13,8 @@ pub(super) fn percent(used: usize, quota: usize) -> u128 {
     used as u128 * 100 / quota.max(1) as u128
 }
 
-/// Returns the finding and its percentage, if the latest state is near the least quota that any node knows.
+/// Returns the finding and its percentage, if the latest state is near the least quota that any
+/// node knows.
 pub(super) fn nearness(scene: &Scene<'_>) -> Option<(u128, Finding)> {
     let (quota, node) = scene.views.iter().filter_map(|view| view.quota()).min()?;
     let used = scene.views.iter().max_by_key(|view| view.last_applied)?.state_bytes;

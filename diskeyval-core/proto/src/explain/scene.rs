@@ -17,8 +17,8 @@ pub(super) struct Scene<'s> {
     pub(super) views: Vec<&'s Status>,
     /// Voting members, sorted by id.
     pub(super) members: Vec<Member<'s>>,
-    /// `true` if any node knows that the cluster is bootstrapped. Before that, no member needs to be
-    /// admitted.
+    /// `true` if any node knows that the cluster is bootstrapped. Before that, no member needs to
+    /// be admitted.
     pub(super) founded: bool,
 }
 
@@ -31,12 +31,13 @@ pub(super) struct Member<'s> {
     pub(super) seat: Option<Incarnation>,
     /// Its own status, if that was given.
     pub(super) view: Option<&'s Status>,
-    /// Admitted and running, according to its own status or, without one, to a node that is connected to it.
+    /// Admitted and running, according to its own status or, without one, to a node that is
+    /// connected to it.
     pub(super) up: bool,
 }
 
-/// A count of voters, compared with their majority. While the voters change, both the old and the new ones
-/// need a majority of their own, and each set has a share.
+/// A count of voters, compared with their majority. While the voters change, both the old and the
+/// new ones need a majority of their own, and each set has a share.
 pub(super) struct Share {
     /// The number of voters in the set that are up and meet the condition.
     pub(super) counted: usize,
@@ -44,8 +45,8 @@ pub(super) struct Share {
     pub(super) members: usize,
     /// The size of a majority of the set.
     pub(super) needed: usize,
-    /// The role that is not counted: `Incoming` in the share of the old voters, `Outgoing` in that of the new
-    /// voters.
+    /// The role that is not counted: `Incoming` in the share of the old voters, `Outgoing` in that
+    /// of the new voters.
     excluded_role: MemberRole,
 }
 
@@ -86,8 +87,8 @@ pub(super) fn serves(view: &Status) -> bool {
     matches!(view.standing, Standing::Member | Standing::Learner | Standing::Observer)
 }
 
-/// Returns `true` if a node connects to all members, so that a missing connection is a problem. An observer
-/// connects to one.
+/// Returns `true` if a node connects to all members, so that a missing connection is a problem. An
+/// observer connects to one.
 pub(super) fn has_links(view: &Status) -> bool {
     takes_part(view) && view.standing != Standing::Observer
 }
@@ -97,7 +98,8 @@ fn is_only_observed(views: &[&Status]) -> bool {
 }
 
 impl<'s> Scene<'s> {
-    /// Sorts the statuses and reports contradictions between them. Returns `None` if there is no status.
+    /// Sorts the statuses and reports contradictions between them. Returns `None` if there is no
+    /// status.
     pub(super) fn of(statuses: &'s [Status]) -> Option<(Scene<'s>, Vec<Finding>)> {
         let mut findings = Vec::new();
         let mut all: Vec<&Status> = statuses.iter().collect();
@@ -112,7 +114,8 @@ impl<'s> Scene<'s> {
             let log = (view.last_term, view.last_index, view.commit_index);
             (takes_part(view), view.cluster_id.is_some(), has_links(view), log, view.members.len())
         });
-        let voters = source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
+        let voters =
+            source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
         let mut members: Vec<&MemberStatus> = voters.collect();
         members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
         members.dedup_by(|left, right| left.node_id == right.node_id);
@@ -136,7 +139,8 @@ impl<'s> Scene<'s> {
         find(&self.views, id)
     }
 
-    /// Returns `true` if only observers report on the cluster. They do not know which members are up.
+    /// Returns `true` if only observers report on the cluster. They do not know which members are
+    /// up.
     pub(super) fn is_only_observed(&self) -> bool {
         is_only_observed(&self.views)
     }
@@ -145,8 +149,8 @@ impl<'s> Scene<'s> {
         self.views.iter().map(|view| view.node_id.clone()).collect()
     }
 
-    /// Returns the admitted incarnation of a member: `None` for a non-member, `Some(None)` if none is
-    /// admitted.
+    /// Returns the admitted incarnation of a member: `None` for a non-member, `Some(None)` if none
+    /// is admitted.
     pub(super) fn seat(&self, id: &NodeId) -> Option<Option<Incarnation>> {
         self.members.iter().find(|member| member.id == id).map(|member| member.seat)
     }
@@ -155,15 +159,16 @@ impl<'s> Scene<'s> {
         self.members.iter().filter(|member| member.up)
     }
 
-    /// Counts the voters that are up and meet the condition. During a change, returns the set that is further
-    /// from its majority.
+    /// Counts the voters that are up and meet the condition. During a change, returns the set that
+    /// is further from its majority.
     pub(super) fn share(&self, condition: impl Fn(&Member<'s>) -> bool) -> Share {
         let [old, new] = self.shares(condition);
         let shortfall = |share: &Share| share.needed.saturating_sub(share.counted);
         if shortfall(&old) > shortfall(&new) { old } else { new }
     }
 
-    /// Counts the voters that are up and meet the condition, among the old voters and among the new ones.
+    /// Counts the voters that are up and meet the condition, among the old voters and among the new
+    /// ones.
     pub(super) fn shares(&self, condition: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
         [MemberRole::Incoming, MemberRole::Outgoing].map(|excluded_role| {
             let voters = || self.members.iter().filter(move |member| member.part != excluded_role);
@@ -208,20 +213,24 @@ impl<'s> Scene<'s> {
         }
     }
 
-    /// Returns the members that are not up, and would count for this majority again after a restart.
+    /// Returns the members that are not up, and would count for this majority again after a
+    /// restart.
     pub(super) fn could_return(&self, share: &Share) -> Vec<NodeId> {
         let restartable =
-            self.members.iter().filter(|member| member.part != share.excluded_role).filter(|member| {
-                let is_admitted = !self.founded || member.seat.is_some();
-                let has_its_data = member.view.is_none_or(|view| match view.standing {
-                    Standing::Damaged(_) | Standing::Waiting(_) | Standing::Removed(_) => false,
-                    Standing::Opening | Standing::Stopping | Standing::Halted(_) => true,
-                    Standing::Founding(_) | Standing::Member | Standing::Learner | Standing::Observer => {
-                        member.seat == Some(view.incarnation)
-                    }
-                });
-                !member.up && is_admitted && has_its_data
-            });
+            self.members.iter().filter(|member| member.part != share.excluded_role).filter(
+                |member| {
+                    let is_admitted = !self.founded || member.seat.is_some();
+                    let has_its_data = member.view.is_none_or(|view| match view.standing {
+                        Standing::Damaged(_) | Standing::Waiting(_) | Standing::Removed(_) => false,
+                        Standing::Opening | Standing::Stopping | Standing::Halted(_) => true,
+                        Standing::Founding(_)
+                        | Standing::Member
+                        | Standing::Learner
+                        | Standing::Observer => member.seat == Some(view.incarnation),
+                    });
+                    !member.up && is_admitted && has_its_data
+                },
+            );
         restartable.map(|member| member.id.clone()).collect()
     }
 }
@@ -235,7 +244,8 @@ fn progress(view: &Status) -> impl Ord + use<> {
     (view.term, view.commit_index, view.last_applied, view.last_index)
 }
 
-/// Keeps the statuses of the cluster with the most nodes, and of nodes that belong to no cluster yet.
+/// Keeps the statuses of the cluster with the most nodes, and of nodes that belong to no cluster
+/// yet.
 fn of_one_cluster<'s>(all: Vec<&'s Status>, findings: &mut Vec<Finding>) -> Vec<&'s Status> {
     let mut clusters: Vec<(ClusterId, Vec<NodeId>)> = Vec::new();
     for view in &all {
@@ -257,8 +267,8 @@ fn of_one_cluster<'s>(all: Vec<&'s Status>, findings: &mut Vec<Finding>) -> Vec<
     all.into_iter().filter(|view| view.cluster_id.is_none() || view.cluster_id == largest).collect()
 }
 
-/// Keeps one status for each node: that of the admitted incarnation, or else the latest. `views` are sorted
-/// by id and incarnation.
+/// Keeps one status for each node: that of the admitted incarnation, or else the latest. `views`
+/// are sorted by id and incarnation.
 fn one_per_node<'s>(
     views: Vec<&'s Status>,
     members: &[&MemberStatus],
@@ -271,9 +281,11 @@ fn one_per_node<'s>(
             .chunk_by(|left, right| left.incarnation == right.incarnation)
             .filter_map(|statuses| statuses.last().copied())
             .collect();
-        let seat = |view: &Status| members.iter().find(|member| member.node_id == view.node_id)?.seat;
+        let seat =
+            |view: &Status| members.iter().find(|member| member.node_id == view.node_id)?.seat;
         let admitted = latest.iter().find(|view| seat(view) == Some(view.incarnation));
-        let Some(view) = admitted.or_else(|| latest.iter().max_by_key(|view| progress(view))) else {
+        let Some(view) = admitted.or_else(|| latest.iter().max_by_key(|view| progress(view)))
+        else {
             continue;
         };
         if latest.len() > 1 {
@@ -299,7 +311,9 @@ fn is_up(voter: &Member<'_>, views: &[&Status], founded: bool) -> bool {
                 !founded || voter.seat == Some(view.incarnation)
             }
             // After the bootstrap the admitted incarnation counts; before it, the node id.
-            Standing::Founding(_) | Standing::Waiting(_) if founded => voter.seat == Some(view.incarnation),
+            Standing::Founding(_) | Standing::Waiting(_) if founded => {
+                voter.seat == Some(view.incarnation)
+            }
             Standing::Founding(_) => true,
             Standing::Waiting(_)
             | Standing::Removed(_)
@@ -308,9 +322,8 @@ fn is_up(voter: &Member<'_>, views: &[&Status], founded: bool) -> bool {
             | Standing::Stopping
             | Standing::Halted(_) => false,
         },
-        None => views
-            .iter()
-            .filter(|view| takes_part(view))
-            .any(|view| member(view, voter.id).is_some_and(|seen| seen.linked && seen.trouble.is_none())),
+        None => views.iter().filter(|view| takes_part(view)).any(|view| {
+            member(view, voter.id).is_some_and(|seen| seen.linked && seen.trouble.is_none())
+        }),
     }
 }

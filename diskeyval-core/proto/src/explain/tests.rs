@@ -23,7 +23,9 @@ fn three() -> Vec<Status> {
 
 /// Makes one node, by its number, lose its connection to another.
 fn loses(all: &mut [Status], one: usize, other: usize, trouble: &str) {
-    for seen in all[one - 1].members.iter_mut().filter(|seen| seen.node_id.as_str() == NAMES[other - 1]) {
+    for seen in
+        all[one - 1].members.iter_mut().filter(|seen| seen.node_id.as_str() == NAMES[other - 1])
+    {
         seen.linked = false;
         seen.trouble = Some(trouble.into());
     }
@@ -49,7 +51,8 @@ fn unfounded(all: &mut [Status]) {
         (status.cluster_id, status.term) = (None, Term(0));
         (status.last_index, status.last_term) = (Index(0), Term(0));
         (status.commit_index, status.last_applied) = (Index(0), Index(0));
-        status.standing = Standing::Founding("the cluster is not bootstrapped yet; waiting for X".into());
+        status.standing =
+            Standing::Founding("the cluster is not bootstrapped yet; waiting for X".into());
         status.members.iter_mut().for_each(|member| member.seat = None);
     }
 }
@@ -74,9 +77,11 @@ fn without_statuses_nothing_is_known() {
 
 #[test]
 fn a_full_disk_is_reported_from_any_status() {
-    let full = |all: &mut Vec<Status>| all.iter_mut().for_each(|status| status.members[1].disk_full = true);
-    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on it, unless \
-                its log says that too many files are open";
+    let full = |all: &mut Vec<Status>| {
+        all.iter_mut().for_each(|status| status.members[1].disk_full = true)
+    };
+    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on \
+                it, unless its log says that too many files are open";
     check(&[(full, text)]);
     let mut one = three();
     full(&mut one);
@@ -93,7 +98,10 @@ fn a_problem_of_a_machine_is_reported_for_its_node() {
 
 #[test]
 fn a_status_without_a_hash_of_the_state_differs_from_none() {
-    check(&[(|all| all[2].state_hash = 0, "there is a leader, node-1, in term 7, and nothing is wrong")]);
+    check(&[(
+        |all| all[2].state_hash = 0,
+        "there is a leader, node-1, in term 7, and nothing is wrong",
+    )]);
 }
 
 #[test]
@@ -104,12 +112,16 @@ fn slow_voters_are_reported_if_a_majority_needs_them() {
         slow.peers = voters.iter().map(|voter| (id(voter), Duration::from_millis(410))).collect();
     }
     check(&[
-        (|all| waits_for(all, &NAMES[2..]), "there is a leader, node-1, in term 7, and nothing is wrong"),
+        (
+            |all| waits_for(all, &NAMES[2..]),
+            "there is a leader, node-1, in term 7, and nothing is wrong",
+        ),
         (
             |all| waits_for(all, &NAMES[1..]),
-            "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 to store a \
-             vote or an entry, too long for the election timeout. That takes one fsync there and a round \
-             trip: use a faster disk, or raise `electionTimeoutMs` from 300 to 1700 on all nodes",
+            "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 \
+             to store a vote or an entry, too long for the election timeout. That takes one fsync \
+             there and a round trip: use a faster disk, or raise `electionTimeoutMs` from 300 to \
+             1700 on all nodes",
         ),
     ]);
 }
@@ -125,15 +137,16 @@ fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
         (|all| fill(all, 799), "there is a leader, node-1, in term 7, and nothing is wrong"),
         (
             |all| fill(all, 800),
-            "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of \
-             node-3 (800 of 1000 bytes), and writes that do not fit are refused as out of memory: delete \
-             keys (`usage` and `clients` show whose), or give node-3 more memory",
+            "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of \
+             the quota of node-3 (800 of 1000 bytes), and writes that do not fit are refused as \
+             out of memory: delete keys (`usage` and `clients` show whose), or give node-3 more \
+             memory",
         ),
         (
             |all| fill(all, 950),
-            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 \
-             bytes), and writes that do not fit are refused as out of memory: delete keys (`usage` and \
-             `clients` show whose), or give node-3 more memory",
+            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 \
+             of 1000 bytes), and writes that do not fit are refused as out of memory: delete keys \
+             (`usage` and `clients` show whose), or give node-3 more memory",
         ),
     ]);
 }

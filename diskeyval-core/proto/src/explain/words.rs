@@ -29,18 +29,23 @@ impl fmt::Display for Explanation {
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Finding::NothingKnown => f.write_str("nothing is known: no node has reported its status"),
+            Finding::NothingKnown => {
+                f.write_str("nothing is known: no node has reported its status")
+            }
             Finding::Apart { clusters } => {
-                let each = clusters.iter().map(|(id, nodes)| alloc::format!("{id} ({})", commas(nodes)));
+                let each =
+                    clusters.iter().map(|(id, nodes)| alloc::format!("{id} ({})", commas(nodes)));
                 let each: Vec<String> = each.collect();
                 write!(
                     f,
-                    "these are separate clusters, which refuse each other; the rest is about the first: {}",
+                    "these are separate clusters, which refuse each other; the rest is about the \
+                     first: {}",
                     each.join(", ")
                 )
             }
             Finding::SameName { node, incarnations } => {
-                let all: Vec<String> = incarnations.iter().map(|incarnation| short(*incarnation)).collect();
+                let all: Vec<String> =
+                    incarnations.iter().map(|incarnation| short(*incarnation)).collect();
                 write!(f, "{node} is the id of several incarnations: {}", and(&all))
             }
             Finding::TwoLeaders { term, leaders } => {
@@ -51,7 +56,9 @@ impl fmt::Display for Finding {
                 let states = states.join(" against ");
                 write!(f, "at index {at} the states differ, which must never be: {states}")
             }
-            Finding::Led { leader, term } => write!(f, "there is a leader, {leader}, in term {term}"),
+            Finding::Led { leader, term } => {
+                write!(f, "there is a leader, {leader}, in term {term}")
+            }
             Finding::NoLeader => f.write_str("no leader"),
             Finding::Fine { says } if says.is_empty() => f.write_str("nothing is wrong"),
             Finding::Fine { says } => {
@@ -87,7 +94,8 @@ impl fmt::Display for Finding {
                 )?;
                 let missing = needed.saturating_sub(*up);
                 if could_return.len() < missing {
-                    return f.write_str("too few others are left that could come back with their data");
+                    return f
+                        .write_str("too few others are left that could come back with their data");
                 }
                 if could_return.len() > missing {
                     write!(f, "{missing} of ")?;
@@ -97,8 +105,8 @@ impl fmt::Display for Finding {
             }
             Finding::Split { up, members, most } => write!(
                 f,
-                "{up} of {members} members {} up, but none reaches a majority ({most} at the most, itself \
-                 included)",
+                "{up} of {members} members {} up, but none reaches a majority ({most} at the \
+                 most, itself included)",
                 are(*up)
             ),
             Finding::Electable { nodes } => {
@@ -110,7 +118,11 @@ impl fmt::Display for Finding {
                 match role {
                     RaftRole::PreCandidate => {
                         let (verb, who) = if one { ("asks", "it") } else { ("ask", "they") };
-                        write!(f, "{} {verb} whether {who} would be elected after term {term}", and(nodes))
+                        write!(
+                            f,
+                            "{} {verb} whether {who} would be elected after term {term}",
+                            and(nodes)
+                        )
                     }
                     RaftRole::Candidate | RaftRole::Follower | RaftRole::Leader => {
                         let verb = if one { "stands" } else { "stand" };
@@ -122,12 +134,16 @@ impl fmt::Display for Finding {
             Finding::OneWay { deaf, unheard, trouble } => {
                 write!(
                     f,
-                    "{deaf} receives nothing from {unheard} ({trouble}), although {unheard} receives \
-                     messages from {deaf}"
+                    "{deaf} receives nothing from {unheard} ({trouble}), although {unheard} \
+                     receives messages from {deaf}"
                 )
             }
             Finding::Silent { leader, node, span } => {
-                write!(f, "{node} has a link to {leader}, and has not answered it for {}", seconds(*span))
+                write!(
+                    f,
+                    "{node} has a link to {leader}, and has not answered it for {}",
+                    seconds(*span)
+                )
             }
             Finding::Standing { node, standing } => match standing {
                 Standing::Opening => write!(f, "{node} still reads its data"),
@@ -151,8 +167,8 @@ impl fmt::Display for Finding {
             Finding::PutBack { node } => write!(f, "{node}: {PUT_BACK}"),
             Finding::FullDisk { node } => write!(
                 f,
-                "the disk of {node} is full: free space on it, unless its log says that too many files are \
-                 open"
+                "the disk of {node} is full: free space on it, unless its log says that too many \
+                 files are open"
             ),
             Finding::EmptySeat { node } => write!(f, "{node} is not admitted yet"),
             Finding::Stranger { node } => write!(f, "{node} is no member"),
@@ -166,45 +182,53 @@ impl fmt::Display for Finding {
                 let entries = if behind == 1 { "entry" } else { "entries" };
                 write!(
                     f,
-                    "{node} is {behind} {entries} behind: it has the log up to {last}, and {committed} is \
-                     committed"
+                    "{node} is {behind} {entries} behind: it has the log up to {last}, and \
+                     {committed} is committed"
                 )
             }
             Finding::Applies { node, applied, committed } => {
-                write!(f, "{node} has applied the log up to {applied}, and {committed} is committed")
+                write!(
+                    f,
+                    "{node} has applied the log up to {applied}, and {committed} is committed"
+                )
             }
             Finding::Uncommitted { leader, committed, last } => {
-                write!(f, "the log of {leader} goes up to {last}, and is committed up to {committed}")
+                write!(
+                    f,
+                    "the log of {leader} goes up to {last}, and is committed up to {committed}"
+                )
             }
             Finding::NearQuota { node, used, quota } => write!(
                 f,
-                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes that do not \
-                 fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give \
-                 {node} more memory",
+                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes \
+                 that do not fit are refused as out of memory: delete keys (`usage` and `clients` \
+                 show whose), or give {node} more memory",
                 super::quota::percent(*used, *quota)
             ),
-            Finding::OtherCluster { why, .. } | Finding::DiscoveryObstacle { why, .. } => f.write_str(why),
+            Finding::OtherCluster { why, .. } | Finding::DiscoveryObstacle { why, .. } => {
+                f.write_str(why)
+            }
             Finding::TooFewVoters { voters, wanted } => {
                 write!(f, "the cluster has {voters} of {wanted} voters: start more replicas")
             }
             Finding::MajorityInZone { zone, nodes, voters } => write!(
                 f,
-                "the zone {zone} has {} of {voters} voters ({}), so its loss would stop the cluster: run \
-                 replicas in three zones or more",
+                "the zone {zone} has {} of {voters} voters ({}), so its loss would stop the \
+                 cluster: run replicas in three zones or more",
                 nodes.len(),
                 commas(nodes)
             ),
             Finding::MajorityOnMachine { machine, nodes, voters } => write!(
                 f,
-                "the machine {machine} has {} of {voters} voters ({}), so its loss would stop the cluster: \
-                 the voters need three machines or more",
+                "the machine {machine} has {} of {voters} voters ({}), so its loss would stop the \
+                 cluster: the voters need three machines or more",
                 nodes.len(),
                 commas(nodes)
             ),
             Finding::SlowVoters { node, voters, took, election_timeout } => write!(
                 f,
-                "{node} has waited {} ms for {} to store a vote or an entry, too long for the election \
-                 timeout. That takes one fsync there and a round trip: {}",
+                "{node} has waited {} ms for {} to store a vote or an entry, too long for the \
+                 election timeout. That takes one fsync there and a round trip: {}",
                 took.as_millis(),
                 and(voters),
                 slow_disk_remedy(*took, *election_timeout)
@@ -213,7 +237,8 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Writes which nodes are not connected to a member, with the reason only once if it is the same for all.
+/// Writes which nodes are not connected to a member, with the reason only once if it is the same
+/// for all.
 fn unheard(
     f: &mut fmt::Formatter<'_>,
     node: &NodeId,
@@ -230,7 +255,8 @@ fn unheard(
         let names: Vec<&NodeId> = by.iter().map(|(name, ..)| name).collect();
         return write!(f, "{} {verb} nothing from {node} ({first})", and(&names));
     }
-    let each: Vec<String> = by.iter().map(|deaf| alloc::format!("{} ({})", deaf.0, why(deaf))).collect();
+    let each: Vec<String> =
+        by.iter().map(|deaf| alloc::format!("{} ({})", deaf.0, why(deaf))).collect();
     write!(f, "{} {verb} nothing from {node}", and(&each))
 }
 

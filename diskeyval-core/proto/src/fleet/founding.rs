@@ -1,24 +1,26 @@
 //! Rule 4: any replica that knows of data forbids the bootstrap, the creation of a new cluster.
 //!
-//! A replica is *blank* if it knows of no cluster. One that knows of data probes the addresses that the DNS
-//! name lists for as long as it runs, and reports its own (`names.rs`). A blank replica that meets data stops
-//! being blank: for good if it has a directory, and otherwise until that data is gone.
+//! A replica is *blank* if it knows of no cluster. One that knows of data probes the addresses that
+//! the DNS name lists for as long as it runs, and reports its own (`names.rs`). A blank replica
+//! that meets data stops being blank: for good if it has a directory, and otherwise until that data
+//! is gone.
 //!
 //! A blank node bootstraps when all this has held throughout the grace period:
 //!
-//! 1. It has known the same addresses, its own among them: those that the name has listed lately, and those
-//!    that peers report.
-//! 2. Each address has answered every probe as the same blank process. Refusal and silence are no answers.
+//! 1. It has known the same addresses, its own among them: those that the name has listed lately,
+//!    and those that peers report.
+//! 2. Each address has answered every probe as the same blank process. Refusal and silence are no
+//!    answers.
 //! 3. These are at least as many ids as the cluster shall have voters.
 //! 4. Its id is the lowest of them, and of all that have probed it.
 //!
 //! It also needs the option `bootstrap`, or a pending `init` at any of these replicas (`init.rs`).
 //!
-//! Of two nodes that would found, one has probed the other. Either the probed node was no longer blank, or
-//! the higher id has yielded.
+//! Of two nodes that would found, one has probed the other. Either the probed node was no longer
+//! blank, or the higher id has yielded.
 //!
-//! A replica with a backup bootstraps whatever its id. In place of the fourth condition, it has not been blank
-//! itself throughout the grace period, which has stopped all others.
+//! A replica with a backup bootstraps whatever its id. In place of the fourth condition, it has not
+//! been blank itself throughout the grace period, which has stopped all others.
 
 #[cfg(test)]
 mod tests;
@@ -34,17 +36,18 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::types::{Address, Instant, NodeId, Seat};
 
-/// The time without a trace of a cluster at any address after which an empty memory-only replica forgets that
-/// cluster. DNS answers are cached for the same time.
+/// The time without a trace of a cluster at any address after which an empty memory-only replica
+/// forgets that cluster. DNS answers are cached for the same time.
 const FORGET_AFTER: Duration = Duration::from_secs(30);
 
-/// The decision to forget a cluster that has vanished. The data of that cluster is lost, so the log warns.
+/// The decision to forget a cluster that has vanished. The data of that cluster is lost, so the log
+/// warns.
 pub const FORGETS_CLUSTER: &str =
     "forgets the cluster that it has met, since no replica belongs to it any more";
 
 impl Replicas {
-    /// Forgets the cluster that an empty memory-only replica has met, once its data is gone. Returns `true`
-    /// at that moment.
+    /// Forgets the cluster that an empty memory-only replica has met, once its data is gone.
+    /// Returns `true` at that moment.
     pub(crate) fn forget_vanished_cluster(&mut self, now: Instant) -> bool {
         let is_gone = self.trouble.is_none()
             && self.without_fresh_answer(now).next().is_none()
@@ -81,13 +84,17 @@ impl Founding<'_> {
     pub(crate) fn check(&self) -> Result<Vec<Seat>, String> {
         let found = self.enough_blank_replicas()?;
         if let Some(lowest) = found.keys().next().filter(|lowest| **lowest != self.id) {
-            return Err(format!("{lowest} has the lowest id, and is going to bootstrap the cluster"));
+            return Err(format!(
+                "{lowest} has the lowest id, and is going to bootstrap the cluster"
+            ));
         }
         if self.own.state != ReplicaState::Blank {
             return Err("another replica is bootstrapping the cluster".into());
         }
         if !self.is_permitted() {
-            return Err("this node bootstraps the cluster once every replica has answered again".into());
+            return Err(
+                "this node bootstraps the cluster once every replica has answered again".into()
+            );
         }
         self.check_grace()?;
         let seat = |(id, (address, replica)): (&NodeId, (&Address, &Replica))| Seat {
@@ -113,10 +120,11 @@ impl Founding<'_> {
             && self.replicas.answered().all(|(_, replica)| replica.probed_at >= since)
     }
 
-    /// Returns the lowest id of the other replicas that have said since this time that they found from a
-    /// backup.
+    /// Returns the lowest id of the other replicas that have said since this time that they found
+    /// from a backup.
     pub(crate) fn restorer_since(&self, since: Instant) -> Option<&NodeId> {
-        let restorers = self.others_with(Intent::Restore).filter(|replica| replica.probed_at >= since);
+        let restorers =
+            self.others_with(Intent::Restore).filter(|replica| replica.probed_at >= since);
         restorers.map(|replica| &replica.id).min()
     }
 
@@ -128,8 +136,11 @@ impl Founding<'_> {
                 .enough_blank_replicas()
                 .map_or_else(|why| format!("{why}; {NEEDS_INIT}"), |_| NEEDS_INIT.into());
         }
-        let why =
-            if init.intent == Intent::Restore { self.check_restore().err() } else { self.check().err() };
+        let why = if init.intent == Intent::Restore {
+            self.check_restore().err()
+        } else {
+            self.check().err()
+        };
         why.unwrap_or_else(|| "it bootstraps the cluster now".into())
     }
 
@@ -156,18 +167,16 @@ impl Founding<'_> {
     fn enough_blank_replicas(&self) -> Result<SmallMap<&NodeId, (&Address, &Replica)>, String> {
         let found = self.blank_replicas()?;
         if !self.has_reached_itself() {
-            return Err(
-                "the name does not list this replica: it must list every replica, also those that are not \
-                 ready, with the port on which they listen"
-                    .into(),
-            );
+            return Err("the name does not list this replica: it must list every replica, also \
+                        those that are not ready, with the port on which they listen"
+                .into());
         }
         let has_enough_replicas = found.len() >= self.voters;
         mutate!(has_enough_replicas, FoundsWithTooFew => true);
         if !has_enough_replicas {
             return Err(format!(
-                "a new cluster takes {} replicas (`voters`), and the name leads to {}: start more, and use a name \
-                 that lists each of them, not the address of a load balancer",
+                "a new cluster takes {} replicas (`voters`), and the name leads to {}: start \
+                 more, and use a name that lists each of them, not the address of a load balancer",
                 self.voters,
                 found.len()
             ));
@@ -178,8 +187,10 @@ impl Founding<'_> {
     /// Checks that nothing has changed throughout the grace period.
     fn check_grace(&self) -> Result<(), String> {
         let replicas = self.replicas.answered().map(|(_, replica)| replica);
-        let since =
-            replicas.clone().map(|replica| replica.since).fold(self.replicas.disturbed_at, Instant::max);
+        let since = replicas
+            .clone()
+            .map(|replica| replica.since)
+            .fold(self.replicas.disturbed_at, Instant::max);
         let has_outlasted_grace = |replica: &Replica| {
             replica.probed_at >= since + self.grace && self.replicas.is_fresh(replica, self.now)
         };
@@ -189,7 +200,8 @@ impl Founding<'_> {
         if !is_grace_over {
             let grace = self.grace.as_secs();
             return Err(format!(
-                "this node bootstraps the cluster once the replicas have stayed the same for {grace} s"
+                "this node bootstraps the cluster once the replicas have stayed the same for \
+                 {grace} s"
             ));
         }
         Ok(())
@@ -200,21 +212,27 @@ impl Founding<'_> {
         self.replicas.answered().any(|(_, replica)| replica.probe.boot == self.own.boot)
     }
 
-    /// Says how to do without the family of a silent address, if enough replicas answer at all addresses of
-    /// the other one. Only the operator knows whether a filter causes the silence, or a member that is down.
+    /// Says how to do without the family of a silent address, if enough replicas answer at all
+    /// addresses of the other one. Only the operator knows whether a filter causes the silence, or
+    /// a member that is down.
     fn other_family_than(&self, silent: &Address) -> Option<String> {
         let is_v6 = |address: &Address| address.host().contains(':');
-        let others = self.replicas.targets.iter().filter(|(address, _)| is_v6(address) != is_v6(silent));
-        if others.clone().count() < self.voters || others.into_iter().any(|(_, other)| other.answer.is_err())
+        let others =
+            self.replicas.targets.iter().filter(|(address, _)| is_v6(address) != is_v6(silent));
+        if others.clone().count() < self.voters
+            || others.into_iter().any(|(_, other)| other.answer.is_err())
         {
             return None;
         }
-        let (works, fails, host) =
-            if is_v6(silent) { ("IPv4", "IPv6", "0.0.0.0") } else { ("IPv6", "IPv4", "[ITS-IPV6-ADDRESS]") };
+        let (works, fails, host) = if is_v6(silent) {
+            ("IPv4", "IPv6", "0.0.0.0")
+        } else {
+            ("IPv6", "IPv4", "[ITS-IPV6-ADDRESS]")
+        };
         Some(format!(
-            "all {works} addresses answer. If {fails} is off or filtered, give each replica `--listen \
-             {host}:{}`, which ignores the {fails} addresses of a name that has both. Otherwise start the \
-             replica there",
+            "all {works} addresses answer. If {fails} is off or filtered, give each replica \
+             `--listen {host}:{}`, which ignores the {fails} addresses of a name that has both. \
+             Otherwise start the replica there",
             silent.port()
         ))
     }
@@ -236,16 +254,18 @@ impl Founding<'_> {
                     let own = if self.has_reached_itself() {
                         ""
                     } else {
-                        "; if that is this replica's own address, the network must let it reach itself"
+                        "; if that is this replica's own address, the network must let it reach \
+                         itself"
                     };
                     if let Some(remedy) = self.other_family_than(address) {
                         return Err(format!(
-                            "{address} may belong to a cluster, and gives no answer ({why}), but {remedy}"
+                            "{address} may belong to a cluster, and gives no answer ({why}), but \
+                             {remedy}"
                         ));
                     }
                     return Err(format!(
-                        "{address} may belong to a cluster, and gives no answer ({why}): every listed \
-                         replica must run, with the same secret{own}"
+                        "{address} may belong to a cluster, and gives no answer ({why}): every \
+                         listed replica must run, with the same secret{own}"
                     ));
                 }
             };
@@ -256,8 +276,8 @@ impl Founding<'_> {
                 replica.probe.boot == self.own.boot && self.replicas.init.intent == Intent::Restore;
             if replica.probe.state != ReplicaState::Blank && !is_own_restore {
                 return Err(format!(
-                    "{} at {address} is not blank: it takes part in a bootstrap, waits for a cluster that it \
-                     has met, or is set to `join` (--no-founding)",
+                    "{} at {address} is not blank: it takes part in a bootstrap, waits for a \
+                     cluster that it has met, or is set to `join` (--no-founding)",
                     replica.id
                 ));
             }
@@ -275,20 +295,21 @@ pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Opt
     let Replica { id, probe, .. } = replica;
     match (probe.state, own.state) {
         _ if probe.cluster_name != own.cluster_name => Some(format!(
-            "{id} at {address} has another cluster name: give all replicas the same one, and each cluster a \
-             DNS name of its own"
+            "{id} at {address} has another cluster name: give all replicas the same one, and each \
+             cluster a DNS name of its own"
         )),
         (ReplicaState::InCluster { id: theirs, .. }, ReplicaState::InCluster { id: ours, .. })
             if theirs != ours =>
         {
             Some(format!(
-                "there are two clusters: {id} at {address} belongs to {theirs}, and this node to {ours}. \
-                 Give each environment its own secret. Otherwise stop the replicas of the wrong cluster, and \
-                 keep their directories for what only they have"
+                "there are two clusters: {id} at {address} belongs to {theirs}, and this node to \
+                 {ours}. Give each environment its own secret. Otherwise stop the replicas of the \
+                 wrong cluster, and keep their directories for what only they have"
             ))
         }
         _ if probe.storage != own.storage => Some(format!(
-            "{id} at {address} and this node differ in their storage: give all replicas a directory, or none"
+            "{id} at {address} and this node differ in their storage: give all replicas a \
+             directory, or none"
         )),
         _ => None,
     }
@@ -297,7 +318,7 @@ pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Opt
 /// Describes two processes with one id.
 pub(crate) fn duplicate(id: &NodeId, one: &Address, other: &Address) -> String {
     format!(
-        "two processes have the id {id}, at {one} and {other}: a directory was copied. Stop the copy, and \
-         start it with a directory of its own"
+        "two processes have the id {id}, at {one} and {other}: a directory was copied. Stop the \
+         copy, and start it with a directory of its own"
     )
 }

@@ -1,19 +1,21 @@
 //! Rule 1: a voter stays until it is replaced.
 //!
-//! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its vote. The
-//! data of a *temporary* voter disappears with it, and that of a *lasting* voter stays in its directory.
+//! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its
+//! vote. The data of a *temporary* voter disappears with it, and that of a *lasting* voter stays in
+//! its directory.
 //!
-//! A member that ends takes part until the leader has removed it. Four terms decide when it gives up:
+//! A member that ends takes part until the leader has removed it. Four terms decide when it gives
+//! up:
 //!
-//! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half of the
-//!   grace.
-//! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until the
-//!   deadline it counts even if it is silent, since it may only be paused, but not if its port refuses
-//!   connections. Afterwards it needs a link, and so does a majority. If there is no rest, a silent voter
-//!   that is not known to end counts, too. If the rest is a minority, its voters that stay count once this
-//!   node is overdue.
-//! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter, without a
-//!   successor.
+//! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half
+//!   of the grace.
+//! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until
+//!   the deadline it counts even if it is silent, since it may only be paused, but not if its port
+//!   refuses connections. Afterwards it needs a link, and so does a majority. If there is no rest,
+//!   a silent voter that is not known to end counts, too. If the rest is a minority, its voters
+//!   that stay count once this node is overdue.
+//! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter,
+//!   without a successor.
 //! - The *rest* are the other voters that are linked, and stay or last.
 //!
 //! | The node | is overdue at the deadline, or after a quiet of | stops, unless it is removed |
@@ -25,14 +27,14 @@
 //! | Temporary, and the rest is a minority | the same, but at most [`MINORITY_QUIET`] | the same |
 //! | Temporary, and there is no rest | never | the same |
 //!
-//! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only linked
-//! successors counted. A grace that is cut short would otherwise cost the majority. The exception is a voter
-//! that has seen all voters end, and none of them return. Its rest consists of successors, and the first of
-//! them would replace all voters.
+//! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only
+//! linked successors counted. A grace that is cut short would otherwise cost the majority. The
+//! exception is a voter that has seen all voters end, and none of them return. Its rest consists of
+//! successors, and the first of them would replace all voters.
 //!
-//! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors.
-//! Until then, the cluster survives the loss of the rest instead. A voter cannot take that notice back, so it
-//! gives the notice only if the leader can act on it, or the kill is near.
+//! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without
+//! successors. Until then, the cluster survives the loss of the rest instead. A voter cannot take
+//! that notice back, so it gives the notice only if the leader can act on it, or the kill is near.
 
 mod progress;
 #[cfg(test)]
@@ -50,8 +52,8 @@ pub(crate) use progress::{CatchUps, ProgressSample};
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
 
-/// The longest quiet of a temporary voter whose kill could take the majority. A machine that shuts down may
-/// cut the grace to 10 s.
+/// The longest quiet of a temporary voter whose kill could take the majority. A machine that shuts
+/// down may cut the grace to 10 s.
 const MINORITY_QUIET: Duration = Duration::from_secs(5);
 
 /// How a node ends.
@@ -172,8 +174,8 @@ impl Wait {
             self.since = None;
             return Duration::ZERO;
         }
-        // The wait begins when this node notices the loss. A pause of its own may have broken its links, and
-        // new ones take time.
+        // The wait begins when this node notices the loss. A pause of its own may have broken its
+        // links, and new ones take time.
         now.since(*self.since.get_or_insert(now))
     }
 
@@ -203,7 +205,12 @@ pub(crate) struct Handover {
 
 impl Handover {
     /// Begins a handover. `grace` is the time from `began` until the platform kills the process.
-    pub(crate) fn new(departure: Departure, began: Instant, timeout: Duration, grace: Duration) -> Handover {
+    pub(crate) fn new(
+        departure: Departure,
+        began: Instant,
+        timeout: Duration,
+        grace: Duration,
+    ) -> Handover {
         mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
         let time_for_removal = timeout.min(grace / 2);
         let deadline = began + grace.saturating_sub(time_for_removal);
@@ -228,8 +235,8 @@ impl Handover {
         self.silence.restart(now);
     }
 
-    /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a successor could
-    /// still get its data.
+    /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a
+    /// successor could still get its data.
     pub(crate) fn is_held_by_successor(&self, now: Instant) -> bool {
         self.quiet.since.is_none()
             && self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout)
@@ -237,7 +244,8 @@ impl Handover {
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
-        self.has_seen_all_voters_end |= situation.temporary.is_some_and(|voter| voter.all_voters_end);
+        self.has_seen_all_voters_end |=
+            situation.temporary.is_some_and(|voter| voter.all_voters_end);
         let successor = self.successor(situation);
         let quiet = self.quiet.update(now, self.counts(now, successor));
         let has_linked_successor = successor == Successor::Linked;
@@ -301,7 +309,9 @@ impl Handover {
 
     /// Returns `true` if no silent successor may keep this voter from being overdue.
     fn hurries(&self, situation: Situation) -> bool {
-        let Some(TemporaryVoter { rest, has_returned_voter, .. }) = situation.temporary else { return false };
+        let Some(TemporaryVoter { rest, has_returned_voter, .. }) = situation.temporary else {
+            return false;
+        };
         mutate!(has_returned_voter, ReturnedVoterStillEnds => false);
         let has_only_successors = self.has_seen_all_voters_end && !has_returned_voter;
         mutate!(has_only_successors, FirstSuccessorIsTheRest => false);
@@ -320,7 +330,8 @@ impl Handover {
         match rest {
             Rest::Majority => Some(half),
             Rest::Minority => Some(half.min(MINORITY_QUIET)),
-            // The leader could remove nobody now, and would later let the first successor replace all voters.
+            // The leader could remove nobody now, and would later let the first successor replace
+            // all voters.
             Rest::None => None,
         }
     }
@@ -328,9 +339,14 @@ impl Handover {
 
 impl Roles {
     /// Returns the next voters: `next`, and the ending voters that have to stay.
-    pub(super) fn with_ending_voters<'r>(&'r self, mut next: Vec<&'r Observed>) -> Vec<&'r Observed> {
-        let mut ending: Vec<&Observed> =
-            self.present_voters().filter(|voter| voter.departure.is_some() && voter.is_going()).collect();
+    pub(super) fn with_ending_voters<'r>(
+        &'r self,
+        mut next: Vec<&'r Observed>,
+    ) -> Vec<&'r Observed> {
+        let mut ending: Vec<&Observed> = self
+            .present_voters()
+            .filter(|voter| voter.departure.is_some() && voter.is_going())
+            .collect();
         ending.small_sort_by_key(|voter| {
             (voter.health > Health::Lagging, voter.profile.is_temporary, !voter.is_leader)
         });
@@ -339,8 +355,11 @@ impl Roles {
             next.iter().any(|voter| voter.departure.is_none() && voter.health <= Health::Near);
         let wanted = self.voters;
         mutate!(wanted, SurplusVoterStays => wanted.max(self.present_voters().count()));
-        let missing = if has_staying_voter { wanted.saturating_sub(next.len()) } else { usize::MAX };
-        next.extend(ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing));
+        let missing =
+            if has_staying_voter { wanted.saturating_sub(next.len()) } else { usize::MAX };
+        next.extend(
+            ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing),
+        );
 
         let removes_temporary = self.present_voters().any(|voter| voter.is_overdue)
             && self.present_voters().any(Observed::ends_with_its_data);
@@ -348,7 +367,8 @@ impl Roles {
         if removes_temporary {
             let mut remaining: Vec<&Observed> =
                 next.iter().copied().filter(|voter| !voter.ends_with_its_data()).collect();
-            // This is the last moment at which a majority can do without the voters that do not answer.
+            // This is the last moment at which a majority can do without the voters that do not
+            // answer.
             let answers = |voter: &&Observed| voter.health <= Health::Lagging;
             if remaining.iter().copied().filter(answers).count() <= remaining.len() / 2
                 && !self.has_new_leader
@@ -359,7 +379,8 @@ impl Roles {
                 return remaining;
             }
         }
-        // The last voter has to stay, and so do the voters without which the others are no majority.
+        // The last voter has to stay, and so do the voters without which the others are no
+        // majority.
         let max_voters = self.voters.max(self.present_voters().count());
         for voter in ending {
             if !has_majority(&next) && !is_among(&next, voter) && next.len() < max_voters {

@@ -1,17 +1,21 @@
 //! What a replica knows and says about `init`, the operator's permission to found a cluster.
 //!
-//! A first start and the loss of all volumes look the same to the replicas, so only an operator can tell them
-//! apart. The permission lasts while the call is pending, and is never stored.
+//! A first start and the loss of all volumes look the same to the replicas, so only an operator can
+//! tell them apart. The permission lasts while the call is pending, and is never stored.
 
 use serde::{Deserialize, Serialize};
 
 /// What a replica without permission says.
-pub(crate) const NEEDS_INIT: &str = "this replica has found no cluster, and starts none by itself. If there \
-    was one, bring its volumes back, or start from a backup with `diskeyval ctl init BACKUP`. For a new one, \
-    run `diskeyval ctl init` once, or call `node.init()`; `ctl` needs a directory, or the option `control`";
+pub(crate) const NEEDS_INIT: &str = "this replica has found no cluster, and starts none by \
+                                     itself. If there was one, bring its volumes back, or start \
+                                     from a backup with `diskeyval ctl init BACKUP`. For a new \
+                                     one, run `diskeyval ctl init` once, or call `node.init()`; \
+                                     `ctl` needs a directory, or the option `control`";
 
 /// What a node tells the others about the calls of `init` that are pending there.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub(crate) enum Intent {
     #[default]
     Nothing,

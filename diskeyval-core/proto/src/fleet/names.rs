@@ -1,18 +1,20 @@
-//! Rule 3: a replica's own DNS name decides which addresses it dials. So a replica that the name hides can
-//! join, and a clone, a process that runs on a copy of another's directory, harms only itself.
+//! Rule 3: a replica's own DNS name decides which addresses it dials. So a replica that the name
+//! hides can join, and a clone, a process that runs on a copy of another's directory, harms only
+//! itself.
 //!
-//! 1. A replica that may not found a cluster reports its own address in its probes. That never counts as
-//!    listed.
-//! 2. It dials an address from its directory only if the name leads there, or if no listed address answers.
-//! 3. Of two processes with one directory, the one at a listed address wins. Another one links only after new
-//!    probes have found no such rival. Once it was seen beside its rival, it is a clone until the name lists
-//!    it.
+//! 1. A replica that may not found a cluster reports its own address in its probes. That never
+//!    counts as listed.
+//! 2. It dials an address from its directory only if the name leads there, or if no listed address
+//!    answers.
+//! 3. Of two processes with one directory, the one at a listed address wins. Another one links only
+//!    after new probes have found no such rival. Once it was seen beside its rival, it is a clone
+//!    until the name lists it.
 //!
-//! An address is *listed* if the name resolves to it. `boot` is a random number that identifies one process
-//! run.
+//! An address is *listed* if the name resolves to it. `boot` is a random number that identifies one
+//! process run.
 //!
-//! A blank replica does not report its address. Peers would pass it back, and the replica could not tell
-//! whether a name lists it.
+//! A blank replica does not report its address. Peers would pass it back, and the replica could not
+//! tell whether a name lists it.
 
 #[cfg(test)]
 mod tests;
@@ -68,8 +70,8 @@ pub(crate) enum Authenticity {
 }
 
 impl Replicas {
-    /// Returns the address that a process has to report for itself: none if the name has one, or if the
-    /// process is a clone.
+    /// Returns the address that a process has to report for itself: none if the name has one, or if
+    /// the process is a clone.
     pub(crate) fn unlisted_own_address(&self, boot: u128) -> Option<&Address> {
         if self.is_process_listed(boot) || self.original_of(boot).is_some() {
             return None;
@@ -83,8 +85,8 @@ impl Replicas {
         self.targets.values().any(|target| target.is_listed() && target.boot == Some(boot))
     }
 
-    /// Returns the replicas that have answered. For a replica that answers at a listed address, its unlisted
-    /// addresses are left out.
+    /// Returns the replicas that have answered. For a replica that answers at a listed address, its
+    /// unlisted addresses are left out.
     pub(crate) fn preferred(&self) -> impl Iterator<Item = (&Address, &Replica)> + Clone {
         let is_listed = |id: &NodeId| {
             self.targets.values().any(|target| target.is_listed() && target.has_answered_as(id))
@@ -105,8 +107,8 @@ impl Replicas {
         self.names.opened_at = now;
     }
 
-    /// Returns `false` for an address that only the directory has, until the name was tried and no listed
-    /// address answers.
+    /// Returns `false` for an address that only the directory has, until the name was tried and no
+    /// listed address answers.
     pub(crate) fn may_dial(&self, address: &Address, now: Instant) -> bool {
         let listed = || self.targets.values().filter(|target| target.is_listed());
         // A resolver that is down can take long to say so.
@@ -137,7 +139,10 @@ impl Replicas {
     pub(crate) fn check_process(&mut self, process: Process<'_>, now: Instant) -> Authenticity {
         let boot = process.boot;
         let claims = &mut self.names.claims;
-        let known = claims.iter().position(|claim| claim.boot == boot).and_then(|index| claims.remove(index));
+        let known = claims
+            .iter()
+            .position(|claim| claim.boot == boot)
+            .and_then(|index| claims.remove(index));
         if self.is_process_listed(boot) {
             return Authenticity::Original;
         }
@@ -147,10 +152,12 @@ impl Replicas {
         let mut claim = known.unwrap_or(Claim { boot, since: now, original: None });
         let mut awaits_probes = !self.is_resolved && now.since(claim.since) < self.rpc_timeout;
         let may_be_there = |address: &Address, target: &Target| {
-            target.is_listed() && (process.address == Some(address) || target.has_answered_as(process.id))
+            target.is_listed()
+                && (process.address == Some(address) || target.has_answered_as(process.id))
         };
-        let is_rival =
-            |replica: &Replica| replica.id == *process.id && replica.probe.incarnation == process.incarnation;
+        let is_rival = |replica: &Replica| {
+            replica.id == *process.id && replica.probe.incarnation == process.incarnation
+        };
         let mut rival = None;
         for (address, target) in
             self.targets.iter_mut().filter(|(address, target)| may_be_there(address, target))

@@ -1,25 +1,26 @@
 //! Rule 2: one ranking chooses the voters among all replicas.
 //!
-//! The order is: fit and staying, lasting, proven, spread over zones and then over machines, a voter already,
-//! a member already, priority, uptime. The leader makes the first of these changes that can begin at once:
+//! The order is: fit and staying, lasting, proven, spread over zones and then over machines, a
+//! voter already, a member already, priority, uptime. The leader makes the first of these changes
+//! that can begin at once:
 //!
-//! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit
-//!    one stays a learner.
-//! 2. Learners that are silent or ending are removed. While a temporary voter ends, silent ones stay if there
-//!    is room.
-//! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and
-//!    otherwise in a calm cluster.
-//! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner becomes an
-//!    observer.
+//! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one
+//!    step. An unfit one stays a learner.
+//! 2. Learners that are silent or ending are removed. While a temporary voter ends, silent ones
+//!    stay if there is room.
+//! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts,
+//!    and otherwise in a calm cluster.
+//! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner
+//!    becomes an observer.
 //!
-//! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses its vote
-//! only by a swap.
+//! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses
+//! its vote only by a swap.
 //!
-//! A replica is *lasting* if its directory outlives it, and otherwise *temporary*. It is *ending* once it is
-//! asked to stop (`handover.rs`). For *proven* and *calm*, see [`Roles`].
+//! A replica is *lasting* if its directory outlives it, and otherwise *temporary*. It is *ending*
+//! once it is asked to stop (`handover.rs`). For *proven* and *calm*, see [`Roles`].
 //!
-//! No slots are kept free for missing zones, since a second replica of another zone could take them. A
-//! learner can give up its slot instead, because its locks and leases outlive it.
+//! No slots are kept free for missing zones, since a second replica of another zone could take
+//! them. A learner can give up its slot instead, because its locks and leases outlive it.
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -132,7 +133,8 @@ impl Choice {
     }
 
     fn of_voters(voters: &[&Observed], demoted: Vec<NodeId>, decision: String) -> Choice {
-        let members = voters.iter().map(|voter| Member { node: voter.id.clone(), address: None }).collect();
+        let members =
+            voters.iter().map(|voter| Member { node: voter.id.clone(), address: None }).collect();
         Choice { change: MemberChange::Reconfigure { members }, demoted, decision }
     }
 }
@@ -150,13 +152,13 @@ pub(crate) struct Roles {
     pub(crate) proven_after: Duration,
     /// The members have not changed for `replaceAfter`.
     pub(crate) is_calm: bool,
-    /// The leader was elected within the last election timeout, so the best successor may not have answered
-    /// yet.
+    /// The leader was elected within the last election timeout, so the best successor may not have
+    /// answered yet.
     pub(crate) has_new_leader: bool,
 }
 
-/// How well a replica fits beside other members. The fields are compared in order, and the lowest is the
-/// best.
+/// How well a replica fits beside other members. The fields are compared in order, and the lowest
+/// is the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_temporary: bool,
@@ -212,11 +214,13 @@ impl Roles {
         self.members.iter().filter(|member| !member.is_voter)
     }
 
-    /// Returns the learners that may be promoted, are not ending, and have `worst_health` or a better one.
+    /// Returns the learners that may be promoted, are not ending, and have `worst_health` or a
+    /// better one.
     fn successors(&self, worst_health: Health) -> impl Iterator<Item = &Observed> {
         let stays = |learner: &Observed| learner.departure.is_none();
-        self.learners()
-            .filter(move |learner| self.promotes && learner.health <= worst_health && stays(learner))
+        self.learners().filter(move |learner| {
+            self.promotes && learner.health <= worst_health && stays(learner)
+        })
     }
 
     /// Returns the rank of a replica beside these members.
@@ -252,7 +256,8 @@ impl Roles {
 
     /// Returns the change that replaces the voters that go, and adds missing ones (change 1).
     fn change_voters(&self) -> Option<Choice> {
-        if self.has_new_leader && self.successors(Health::Near).any(|learner| learner.health == Health::Near)
+        if self.has_new_leader
+            && self.successors(Health::Near).any(|learner| learner.health == Health::Near)
         {
             return None;
         }
@@ -280,24 +285,30 @@ impl Roles {
         let decision = match (&removed.join(", ")[..], &promoted.join(", ")[..]) {
             ("", "") => return None,
             ("", promoted) => {
-                format!("promotes {promoted}, since the cluster has fewer than {} voters", self.voters)
+                format!(
+                    "promotes {promoted}, since the cluster has fewer than {} voters",
+                    self.voters
+                )
             }
             (removed, "") => format!("removes the voter {removed}"),
             (removed, promoted) => format!("replaces the voter {removed} by {promoted}"),
         };
-        let unfit = replaced().filter(|voter| voter.health == Health::Unfit && voter.departure.is_none());
+        let unfit =
+            replaced().filter(|voter| voter.health == Health::Unfit && voter.departure.is_none());
         let demoted = unfit.map(|voter| voter.id.clone()).collect();
         has_majority(&next).then(|| Choice::of_voters(&next, demoted, decision))
     }
 
     /// Returns the removal of a learner that is ending or silent (change 2).
     fn remove_learner(&self) -> Option<Choice> {
-        // A silent learner may be a paused successor. The membership is all that tells the ending voters to
-        // wait for it.
-        let keeps_silent = self.present_voters().any(Observed::ends_with_its_data) && self.has_room();
+        // A silent learner may be a paused successor. The membership is all that tells the ending
+        // voters to wait for it.
+        let keeps_silent =
+            self.present_voters().any(Observed::ends_with_its_data) && self.has_room();
         mutate!(keeps_silent, SilentSuccessorIsRemoved => false);
         let goes = |learner: &&Observed| {
-            let goes = learner.departure.is_some() || (learner.health == Health::Silent && !keeps_silent);
+            let goes =
+                learner.departure.is_some() || (learner.health == Health::Silent && !keeps_silent);
             mutate!(goes, SilentLearnerStays => learner.departure.is_some());
             goes
         };
@@ -306,10 +317,11 @@ impl Roles {
         Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value is the
-    /// greatest gain; `None` is no gain.
+    /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value
+    /// is the greatest gain; `None` is no gain.
     fn gain(&self, previous: &Observed, successor: &Profile) -> Option<impl Ord + use<>> {
-        let others = self.present_voters().filter(|voter| voter.id != previous.id && !voter.is_going());
+        let others =
+            self.present_voters().filter(|voter| voter.id != previous.id && !voter.is_going());
         let before = Rank { is_new: false, ..self.rank(&previous.profile, others.clone()) };
         let after = self.rank(successor, others);
         let lasts_longer = before.is_temporary && !after.is_temporary;
@@ -335,8 +347,8 @@ impl Roles {
         &'r self,
         candidates: impl Iterator<Item = Candidate<'r>>,
     ) -> Option<(&'r Observed, Candidate<'r>)> {
-        let pairs =
-            candidates.flat_map(|successor| self.present_voters().map(move |previous| (previous, successor)));
+        let pairs = candidates
+            .flat_map(|successor| self.present_voters().map(move |previous| (previous, successor)));
         let ranked = pairs.filter_map(|(previous, successor)| {
             let voter_tie_break = (
                 previous.health <= Health::Lagging,
@@ -354,7 +366,8 @@ impl Roles {
 
     /// Returns `true` if a swap may begin now. A better spread waits for calm.
     fn is_due(&self, previous: &Observed, successor: Candidate<'_>) -> bool {
-        let is_steady = |voter: &Observed| voter.health == Health::Ready && voter.departure.is_none();
+        let is_steady =
+            |voter: &Observed| voter.health == Health::Ready && voter.departure.is_none();
         previous.is_going()
             || (previous.profile.is_temporary && !successor.profile.is_temporary)
             || (self.is_calm && self.present_voters().all(is_steady))
@@ -362,12 +375,16 @@ impl Roles {
 
     /// Returns the change that moves a vote to a learner that ranks higher (change 3).
     fn swap(&self) -> Option<Choice> {
-        let (previous, successor) = self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
+        let (previous, successor) =
+            self.best_swap(self.successors(Health::Ready).map(Candidate::learner))?;
         if previous.is_going() || !self.is_due(previous, successor) {
             return None;
         }
-        let next: Vec<&Observed> =
-            self.present_voters().filter(|voter| voter.id != previous.id).chain(successor.member).collect();
+        let next: Vec<&Observed> = self
+            .present_voters()
+            .filter(|voter| voter.id != previous.id)
+            .chain(successor.member)
+            .collect();
         let why = match (&successor.profile.zone, &successor.profile.machine) {
             _ if previous.profile.is_temporary != successor.profile.is_temporary => {
                 ", whose directory lasts".into()
@@ -378,12 +395,14 @@ impl Roles {
             (_, machine) => format!(" on the machine {}", machine.as_deref().unwrap_or_default()),
         };
         let decision = format!("moves the vote of {} to {}{why}", previous.id, successor.id);
-        has_majority(&next).then(|| Choice::of_voters(&next, alloc::vec![previous.id.clone()], decision))
+        has_majority(&next)
+            .then(|| Choice::of_voters(&next, alloc::vec![previous.id.clone()], decision))
     }
 
     /// Returns the newcomer that should vote rather than any learner, and whether that swap is due.
     pub(crate) fn wanted_newcomer(&self) -> Option<(&Newcomer, bool)> {
-        let newcomers = self.newcomers.iter().filter(|newcomer| newcomer.is_fit).map(Candidate::newcomer);
+        let newcomers =
+            self.newcomers.iter().filter(|newcomer| newcomer.is_fit).map(Candidate::newcomer);
         let learners = self.successors(Health::Away).map(Candidate::learner);
         let (previous, candidate) = self.best_swap(learners.chain(newcomers))?;
         let newcomer = self.newcomers.iter().find(|newcomer| newcomer.id == *candidate.id)?;
@@ -400,7 +419,12 @@ impl Roles {
         let wanted = self.wanted_newcomer().map(|(newcomer, _)| &newcomer.id);
         self.newcomers.iter().filter(|newcomer| newcomer.is_fresh).min_by_key(|newcomer| {
             let rank = self.rank(&newcomer.profile, self.members.iter());
-            (Some(&newcomer.id) != wanted, !newcomer.is_fit, rank, Candidate::newcomer(newcomer).tie_break())
+            (
+                Some(&newcomer.id) != wanted,
+                !newcomer.is_fit,
+                rank,
+                Candidate::newcomer(newcomer).tie_break(),
+            )
         })
     }
 
@@ -423,7 +447,12 @@ impl Roles {
         };
         let worst = self.learners().max_by_key(|learner| {
             let rank = self.rank(&learner.profile, self.members.iter());
-            (is_absent(learner), learner.health > Health::Near, rank, Candidate::learner(learner).tie_break())
+            (
+                is_absent(learner),
+                learner.health > Health::Near,
+                rank,
+                Candidate::learner(learner).tie_break(),
+            )
         })?;
         let (next, why) = if is_absent(worst) {
             (self.best_newcomer()?, "it has never joined")
@@ -443,7 +472,10 @@ impl Roles {
 
     /// Describes the problems that the leader cannot repair.
     pub(crate) fn obstacles(&self) -> Vec<String> {
-        if !self.promotes || self.successors(Health::Near).next().is_some() || !self.newcomers.is_empty() {
+        if !self.promotes
+            || self.successors(Health::Near).next().is_some()
+            || !self.newcomers.is_empty()
+        {
             return Vec::new();
         }
         let failed = self.present_voters().filter(|voter| voter.health >= Health::Unfit);

@@ -1,8 +1,9 @@
-//! What a node knows about the addresses of replicas: which process has answered the last probe at each, and
-//! since when. A *probe* is a short connection on which both ends describe themselves.
+//! What a node knows about the addresses of replicas: which process has answered the last probe at
+//! each, and since when. A *probe* is a short connection on which both ends describe themselves.
 //!
-//! A DNS name may give only a part of its addresses in each answer. So an address counts while the name lists
-//! it, while the same process answers there, while a peer reports it, and for the grace period after that.
+//! A DNS name may give only a part of its addresses in each answer. So an address counts while the
+//! name lists it, while the same process answers there, while a peer reports it, and for the grace
+//! period after that.
 
 mod pace;
 #[cfg(test)]
@@ -23,8 +24,8 @@ use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, Sto
 pub(crate) use pace::Pace;
 pub(crate) use pace::order;
 
-/// The largest number of addresses that a node tracks. Further addresses forbid the bootstrap, and are ignored
-/// unless they belong to members.
+/// The largest number of addresses that a node tracks. Further addresses forbid the bootstrap, and
+/// are ignored unless they belong to members.
 pub(crate) const MAX_ADDRESSES: usize = 256;
 
 /// The largest total size of the addresses in one probe. The frames of a handshake are small.
@@ -69,7 +70,8 @@ pub(crate) struct Introduction {
     /// It follows in a frame of its own.
     #[serde(skip)]
     pub(crate) placement: Option<Placement>,
-    /// In the answer to a probe, it follows the placement unless it is `Nothing`, since protocol version 7.
+    /// In the answer to a probe, it follows the placement unless it is `Nothing`, since protocol
+    /// version 7.
     #[serde(skip)]
     pub(crate) intent: Intent,
 }
@@ -92,7 +94,8 @@ pub(crate) struct Placement {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ProbeDetails {
     pub(crate) introduction: Introduction,
-    /// The addresses that the sender knows, each with the milliseconds since there was a sign of it.
+    /// The addresses that the sender knows, each with the milliseconds since there was a sign of
+    /// it.
     #[serde(deserialize_with = "bounded::<MAX_ADDRESSES, _, _>")]
     pub(crate) addresses: Vec<(Address, u64)>,
 }
@@ -129,8 +132,8 @@ pub(crate) struct Target {
     source: Source,
     /// When there was the last sign that the address belongs to the replicas.
     seen_at: Instant,
-    /// The process that has answered while the name listed the address, or that has answered first. A
-    /// different process at an unlisted address may belong to anything.
+    /// The process that has answered while the name listed the address, or that has answered first.
+    /// A different process at an unlisted address may belong to anything.
     pub(super) boot: Option<u128>,
     /// When the last completed probe began.
     pub(super) checked_at: Option<Instant>,
@@ -142,7 +145,8 @@ pub(crate) struct Target {
     probed_at: Option<Instant>,
     /// When the last probe has ended.
     ended_at: Option<Instant>,
-    /// The process there is this node or a linked member, and so needs no probes. Set by `refresh_targets`.
+    /// The process there is this node or a linked member, and so needs no probes. Set by
+    /// `refresh_targets`.
     is_known: bool,
 }
 
@@ -174,7 +178,8 @@ impl Target {
         }
     }
 
-    /// Records that the name lists the address, and with it the process that has answered there last.
+    /// Records that the name lists the address, and with it the process that has answered there
+    /// last.
     fn mark_listed(&mut self) {
         self.source = Source::Listed;
         let Ok(replica) = &self.answer else { return };
@@ -207,10 +212,11 @@ pub(crate) struct Replicas {
     pub(crate) trouble: Option<String>,
     /// The resolver has answered at least once, perhaps with a failure.
     pub(super) is_resolved: bool,
-    /// When the addresses have last changed, or a node has probed this one that may found a cluster or has
-    /// begun to.
+    /// When the addresses have last changed, or a node has probed this one that may found a cluster
+    /// or has begun to.
     pub(crate) disturbed_at: Instant,
-    /// When a blank node with a lower id, which would found the cluster instead, has last probed this one.
+    /// When a blank node with a lower id, which would found the cluster instead, has last probed
+    /// this one.
     pub(crate) yielded_at: Option<Instant>,
     /// A cluster that a probe has shown, and the node that had it.
     pub(crate) met: Option<(NodeId, ClusterId)>,
@@ -268,9 +274,14 @@ impl Replicas {
         }
     }
 
-    /// Records the addresses that the names resolve to. With `trouble`, some names have failed. If all have,
-    /// the previous addresses stay.
-    pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
+    /// Records the addresses that the names resolve to. With `trouble`, some names have failed. If
+    /// all have, the previous addresses stay.
+    pub(crate) fn list(
+        &mut self,
+        addresses: Vec<Address>,
+        mut trouble: Option<String>,
+        now: Instant,
+    ) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
         let listed: SmallSet<&Address> = addresses.iter().collect();
@@ -279,7 +290,9 @@ impl Replicas {
         let is_omitted = |address: &Address, target: &Target| {
             target.source == Source::Listed && !has_failed && !listed.contains(address)
         };
-        for (_, target) in self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target)) {
+        for (_, target) in
+            self.targets.iter_mut().filter(|(address, target)| is_omitted(address, target))
+        {
             target.source = Source::WasListed;
             target.seen_at = now;
             if self.met.is_some() && is(Mutant::ForgetsMetCluster) {
@@ -293,10 +306,14 @@ impl Replicas {
         }
         for address in addresses {
             if !self.targets.contains_key(&address) && !self.make_room(&address, now) {
-                trouble = Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
+                trouble =
+                    Some(alloc::format!("the name lists more than {MAX_ADDRESSES} addresses"));
                 continue;
             }
-            self.targets.entry(address).or_insert_with(|| Target::new(Source::Listed, now)).mark_listed();
+            self.targets
+                .entry(address)
+                .or_insert_with(|| Target::new(Source::Listed, now))
+                .mark_listed();
         }
         if trouble != self.trouble {
             self.disturbed_at = now;
@@ -305,8 +322,8 @@ impl Replicas {
         self.schedule.wake();
     }
 
-    /// Makes room for another address, and returns `false` if that is impossible. No address displaces a
-    /// member's, and only a member's displaces a listed one.
+    /// Makes room for another address, and returns `false` if that is impossible. No address
+    /// displaces a member's, and only a member's displaces a listed one.
     fn make_room(&mut self, new: &Address, now: Instant) -> bool {
         self.disturbed_at = now;
         if self.targets.len() < MAX_ADDRESSES {
@@ -337,15 +354,18 @@ impl Replicas {
         self.members.iter().filter(|address| self.targets.contains_key(address))
     }
 
-    /// Returns the addresses at which a member may be, and whose last probe has ended before this time.
+    /// Returns the addresses at which a member may be, and whose last probe has ended before this
+    /// time.
     pub(crate) fn unchecked_since(&self, since: Instant) -> impl Iterator<Item = &Address> {
         let is_unchecked = move |(address, target): &(&Address, &Target)| {
-            !target.is_known && target.ended_at.is_none_or(|at| at < since && self.is_member(address, target))
+            !target.is_known
+                && target.ended_at.is_none_or(|at| at < since && self.is_member(address, target))
         };
         self.targets.iter().filter(is_unchecked).map(|(address, _)| address)
     }
 
-    /// Records the addresses that a peer reports, each with the milliseconds since there was a sign of it.
+    /// Records the addresses that a peer reports, each with the milliseconds since there was a sign
+    /// of it.
     pub(crate) fn learn(&mut self, addresses: Vec<(Address, u64)>, now: Instant) {
         for (address, age) in addresses {
             let age = Duration::from_millis(age);
@@ -395,7 +415,11 @@ impl Replicas {
     /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
     pub(crate) fn details(&self, own: &Probe, now: Instant) -> ProbeDetails {
         let first = usize::try_from(self.schedule.begun).unwrap_or(0) % self.targets.len().max(1);
-        let own = if own.state == ReplicaState::Blank { None } else { self.unlisted_own_address(own.boot) };
+        let own = if own.state == ReplicaState::Blank {
+            None
+        } else {
+            self.unlisted_own_address(own.boot)
+        };
         let others = self.targets.iter().cycle().skip(first).take(self.targets.len());
         let others = others.map(|(address, target)| (address, millis(target.age(now))));
         let all = own.map(|address| (address, 0)).into_iter().chain(others);
@@ -414,7 +438,9 @@ impl Replicas {
 
     /// Returns the replicas that have answered their last probes.
     pub(crate) fn answered(&self) -> impl Iterator<Item = (&Address, &Replica)> + Clone {
-        self.targets.iter().filter_map(|(address, target)| Some((address, target.answer.as_ref().ok()?)))
+        self.targets
+            .iter()
+            .filter_map(|(address, target)| Some((address, target.answer.as_ref().ok()?)))
     }
 
     /// Returns `true` if the answer of a replica is recent enough to act on it.
@@ -424,8 +450,9 @@ impl Replicas {
 
     /// Returns the addresses that have not answered their last probes, or not lately.
     pub(crate) fn without_fresh_answer(&self, now: Instant) -> impl Iterator<Item = &Address> {
-        let is_fresh =
-            move |target: &Target| target.answer.as_ref().is_ok_and(|replica| self.is_fresh(replica, now));
+        let is_fresh = move |target: &Target| {
+            target.answer.as_ref().is_ok_and(|replica| self.is_fresh(replica, now))
+        };
         self.targets.iter().filter(move |(_, target)| !is_fresh(target)).map(|(address, _)| address)
     }
 
@@ -439,17 +466,22 @@ impl Replicas {
         self.interval
     }
 
-    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and
-    /// none as this one. A clone that was restored elsewhere has the same secret, and must not take the
-    /// replicas of production.
-    pub(crate) fn name_means_cluster(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
+    /// Returns `true` unless the name means another cluster: some listed address answers as another
+    /// one, and none as this one. A clone that was restored elsewhere has the same secret, and must
+    /// not take the replicas of production.
+    pub(crate) fn name_means_cluster(
+        &self,
+        cluster_name: &str,
+        belongs: impl Fn(&Replica) -> bool,
+    ) -> bool {
         let listed = self.targets.values().filter(|target| target.is_listed());
         let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());
         let mut answers = answers.filter(|replica| replica.probe.cluster_name == cluster_name);
         if answers.clone().any(belongs) {
             return true;
         }
-        let are_all_probed = self.is_resolved && listed.into_iter().all(|target| target.ended_at.is_some());
+        let are_all_probed =
+            self.is_resolved && listed.into_iter().all(|target| target.ended_at.is_some());
         are_all_probed && answers.all(|replica| replica.probe.cluster().is_none())
     }
 
@@ -460,10 +492,12 @@ impl Replicas {
         }
         let same_id = self.preferred().filter(|(_, replica)| replica.id == *id);
         same_id.clone().find_map(|(address, replica)| {
-            let overlaps =
-                |other: &Replica| replica.probed_at > other.since && other.probed_at > replica.since;
-            let other =
-                same_id.clone().find(|(_, other)| other.probe.boot != replica.probe.boot && overlaps(other));
+            let overlaps = |other: &Replica| {
+                replica.probed_at > other.since && other.probed_at > replica.since
+            };
+            let other = same_id
+                .clone()
+                .find(|(_, other)| other.probe.boot != replica.probe.boot && overlaps(other));
             Some((address, other?.0))
         })
     }
@@ -494,14 +528,16 @@ impl Replicas {
         now: Instant,
     ) -> Option<Address> {
         let max_gap = self.interval * 2 + self.rpc_timeout;
-        let (address, target) = self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
+        let (address, target) =
+            self.targets.iter_mut().find(|(_, target)| target.pending == Some(dial))?;
         let probed_at = target.probed_at?;
         target.pending = None;
         target.ended_at = Some(now);
         target.checked_at = Some(probed_at);
         self.schedule.wake();
         target.answer = answer.map(|(id, probe, introduction)| {
-            if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == probe.boot) {
+            if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == probe.boot)
+            {
                 target.boot = Some(probe.boot);
                 target.seen_at = now;
             } else {
@@ -509,10 +545,16 @@ impl Replicas {
             }
             // After a pause of this process, nobody knows what has happened meanwhile.
             let is_unchanged = |previous: &&Replica| {
-                previous.id == id && previous.probe == probe && now.since(previous.probed_at) <= max_gap
+                previous.id == id
+                    && previous.probe == probe
+                    && now.since(previous.probed_at) <= max_gap
             };
-            let since =
-                target.answer.as_ref().ok().filter(is_unchanged).map_or(now, |previous| previous.since);
+            let since = target
+                .answer
+                .as_ref()
+                .ok()
+                .filter(is_unchanged)
+                .map_or(now, |previous| previous.since);
             Replica { id, probe, introduction, since, probed_at }
         });
         Some(address.clone())

@@ -1,5 +1,6 @@
-//! Every row of the table at [`of_certificate`] stands above the test that shows it. Certificates are put
-//! together by hand (whom one names does not depend on its signature), and some as a CA would issue them.
+//! Every row of the table at [`of_certificate`] stands above the test that shows it. Certificates
+//! are put together by hand (whom one names does not depend on its signature), and some as a CA
+//! would issue them.
 
 extern crate std;
 
@@ -128,7 +129,9 @@ fn our_uri_names_a_node() {
 /// | the URI `spiffe://diskeyval/client/<name>` | the client `<name>` |
 #[test]
 fn our_uri_names_a_client() {
-    let client = |name: &str| of_certificate(&with_san(&[uri(&format!("spiffe://diskeyval/client/{name}"))]));
+    let client = |name: &str| {
+        of_certificate(&with_san(&[uri(&format!("spiffe://diskeyval/client/{name}"))]))
+    };
     assert_eq!(client("backup"), Ok(Identity::Client("backup".into())));
     assert_eq!(client("client"), Ok(Identity::Client("client".into())));
     assert_eq!(client(&"x".repeat(63)), Ok(Identity::Client("x".repeat(63))));
@@ -204,17 +207,24 @@ fn several_dns_names_are_ambiguous() {
     is_ambiguous(&with_san(&[dns("node-1"), dns("localhost")]), "DNS SAN");
     is_ambiguous(&with_san(&[dns("node-1"), dns("node-1")]), "DNS SAN");
     is_ambiguous(&with_san(&[dns("*.example.org"), dns("node-1")]), "DNS SAN");
-    let shown =
-        of_certificate(&with_san(&[dns("a"), dns("b"), dns("c"), dns("d")])).map_err(|e| e.to_string());
+    let shown = of_certificate(&with_san(&[dns("a"), dns("b"), dns("c"), dns("d")]))
+        .map_err(|e| e.to_string());
     assert!(shown.is_err_and(|text| text.contains("\"a\" and \"b\" and 2 more")));
 }
 
 /// | no URI of ours, and one DNS name that is no node id: a wildcard, a NUL inside, the word `client`, longer than 63 | nobody: not a name |
 #[test]
 fn a_dns_name_that_is_no_node_id_names_nobody() {
-    for bad in
-        ["*.example.org", "*", "node-1\0", "node-1\0.example.org", "client", "", "a b", &"x".repeat(64)]
-    {
+    for bad in [
+        "*.example.org",
+        "*",
+        "node-1\0",
+        "node-1\0.example.org",
+        "client",
+        "",
+        "a b",
+        &"x".repeat(64),
+    ] {
         is_no_name(&with_san(&[dns(bad)]), "DNS SAN");
     }
 }
@@ -225,8 +235,12 @@ fn a_dns_name_that_is_no_node_id_names_nobody() {
 #[test]
 fn the_cn_is_never_asked_where_there_are_alternative_names() {
     names_node(&with_san(&[dns("node-1")]), "node-1");
-    for names in [vec![], vec![ip()], vec![mail(), ip()], vec![uri("spiffe://example.org/node-1")]] {
-        assert_eq!(of_certificate(&with_san(&names)), Err(IdentityError::Nameless { alternatives: true }));
+    for names in [vec![], vec![ip()], vec![mail(), ip()], vec![uri("spiffe://example.org/node-1")]]
+    {
+        assert_eq!(
+            of_certificate(&with_san(&names)),
+            Err(IdentityError::Nameless { alternatives: true })
+        );
     }
 }
 
@@ -251,7 +265,17 @@ fn several_cns_are_ambiguous() {
 /// | the same, with a CN that is no node id, or is written in another type of string | nobody: not a name |
 #[test]
 fn a_cn_that_is_no_node_id_names_nobody() {
-    for bad in ["node 1", "node-1\0", "n\u{f6}de", "n\u{43e}de-1", "client", "client/backup", OURS, "*", ""] {
+    for bad in [
+        "node 1",
+        "node-1\0",
+        "n\u{f6}de",
+        "n\u{43e}de-1",
+        "client",
+        "client/backup",
+        OURS,
+        "*",
+        "",
+    ] {
         is_no_name(&with_cns(&[cn(UTF8, bad.as_bytes())]), "CN");
     }
     is_no_name(&with_cns(&[cn(UTF8, b"node-1\xff")]), "CN");
@@ -262,8 +286,12 @@ fn a_cn_that_is_no_node_id_names_nobody() {
 /// | neither subject alternative names nor a CN | nobody: nameless |
 #[test]
 fn no_name_at_all_is_nameless() {
-    assert_eq!(of_certificate(&with_cns(&[])), Err(IdentityError::Nameless { alternatives: false }));
-    let organisation = tlv(0x31, &tlv(0x30, &[vec![6, 3, 0x55, 4, 10], tlv(UTF8, b"node-1")].concat()));
+    assert_eq!(
+        of_certificate(&with_cns(&[])),
+        Err(IdentityError::Nameless { alternatives: false })
+    );
+    let organisation =
+        tlv(0x31, &tlv(0x30, &[vec![6, 3, 0x55, 4, 10], tlv(UTF8, b"node-1")].concat()));
     assert_eq!(
         of_certificate(&certificate_of(&[organisation], &[])),
         Err(IdentityError::Nameless { alternatives: false })
@@ -299,17 +327,24 @@ fn what_is_too_large_is_not_looked_into() {
 
 #[test]
 fn every_error_says_what_to_do() {
-    for names in [vec![], vec![dns("*")], vec![uri("spiffe://diskeyval/a/b")], vec![dns("a"), dns("b")]] {
+    for names in
+        [vec![], vec![dns("*")], vec![uri("spiffe://diskeyval/a/b")], vec![dns("a"), dns("b")]]
+    {
         let text = of_certificate(&with_san(&names)).expect_err("no name").to_string();
         assert!(text.contains("issue one with exactly one URI SAN"), "{text}");
     }
     // What a stranger sent is shown escaped, and not at any length.
-    let text = of_certificate(&with_san(&[dns(&"\n".repeat(500))])).expect_err("no name").to_string();
+    let text =
+        of_certificate(&with_san(&[dns(&"\n".repeat(500))])).expect_err("no name").to_string();
     assert!(!text.contains('\n') && text.len() < 500, "{text}");
 }
 
 /// As a CA issues them.
-fn issued(sans: &[SanType], common_name: Option<&str>, extension: Option<CustomExtension>) -> Vec<u8> {
+fn issued(
+    sans: &[SanType],
+    common_name: Option<&str>,
+    extension: Option<CustomExtension>,
+) -> Vec<u8> {
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
     if let Some(name) = common_name {
@@ -335,8 +370,10 @@ fn certificates_of_a_ca_are_read() {
     names_node(&issued(&npm[1..2], None, None), "node-1");
     names_node(&issued(&[], Some("node-1"), None), "node-1");
     is_ambiguous(&issued(&npm[1..3], Some("node-1"), None), "DNS SAN");
-    let twice =
-        CustomExtension::from_oid_content(&[2, 5, 29, 17], tlv(0x30, &uri("spiffe://diskeyval/node-2")));
+    let twice = CustomExtension::from_oid_content(
+        &[2, 5, 29, 17],
+        tlv(0x30, &uri("spiffe://diskeyval/node-2")),
+    );
     is_unreadable(&issued(&npm, Some("node-1"), Some(twice)));
 }
 

@@ -65,8 +65,8 @@ enum What {
 }
 
 impl Decoded {
-    /// Encodes the data again. The result may differ from the original bytes, since numbers can have longer
-    /// encodings, but it decodes to the same data.
+    /// Encodes the data again. The result may differ from the original bytes, since numbers can
+    /// have longer encodings, but it decodes to the same data.
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         match &self.what {
@@ -104,7 +104,11 @@ fn encode_frame(frame: &Frame) -> Bytes {
             wire::write_raft(&mut out, message, entries.iter().map(|entry| &entry.bytes));
         }
         Frame::Raft(Received::DurableMessage(durable_message)) => {
-            wire::write_raft(&mut out, Outgoing::DurableMessage(durable_message), core::iter::empty());
+            wire::write_raft(
+                &mut out,
+                Outgoing::DurableMessage(durable_message),
+                core::iter::empty(),
+            );
         }
         Frame::Service(service, payload) => wire::write_service(&mut out, service, &payload),
     }

@@ -1,21 +1,23 @@
 //! Encoded messages that no honest node sends.
 //!
-//! No message that only a leader sends claims a newer configuration than the receiver has. A node would
-//! believe it from any holder of a node certificate of the cluster, since a lagging node has no other way
-//! to learn who has replaced its peers. Such a holder could become leader with false claims; node
-//! certificates are trusted to that extent.
+//! No message that only a leader sends claims a newer configuration than the receiver has. A node
+//! would believe it from any holder of a node certificate of the cluster, since a lagging node has
+//! no other way to learn who has replaced its peers. Such a holder could become leader with false
+//! claims; node certificates are trusted to that extent.
 
 use alloc::vec::Vec;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::config::Settings;
-use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, SnapshotChunk, VoteRequest};
+use crate::raft::{
+    Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, SnapshotChunk, VoteRequest,
+};
 use crate::transport::wire::{self, Hello, VERSIONS};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    ClusterId, Command, Entry, EntryId, Incarnation, Index, MemberChange, NodeId, Payload, StorageKind, Term,
-    Write,
+    ClusterId, Command, Entry, EntryId, Incarnation, Index, MemberChange, NodeId, Payload,
+    StorageKind, Term, Write,
 };
 
 /// The content of a forged hello.
@@ -52,7 +54,9 @@ fn durable_message(message: DurableMessage) -> Bytes {
 }
 
 fn leader_message(message: LeaderMessage, entries: Vec<Bytes>) -> Bytes {
-    bytes(|out| wire::write_raft(out, Outgoing::LeaderMessage(message, entries.len()), entries.iter()))
+    bytes(|out| {
+        wire::write_raft(out, Outgoing::LeaderMessage(message, entries.len()), entries.iter())
+    })
 }
 
 /// Returns the hash of the initial members that a node with these settings sends.
@@ -104,8 +108,8 @@ pub fn vote_request(term: Term, last: EntryId) -> Bytes {
     }))
 }
 
-/// Returns a vote request that claims to know newer members and to come from a leadership transfer. Its log
-/// is empty, so no node votes for it.
+/// Returns a vote request that claims to know newer members and to come from a leadership transfer.
+/// Its log is empty, so no node votes for it.
 pub fn claim(term: Term, configuration: EntryId) -> Bytes {
     let last = EntryId::default();
     durable_message(DurableMessage::VoteRequest(VoteRequest {
@@ -136,12 +140,20 @@ pub fn confirmed(term: Term, round: u64) -> Bytes {
 pub fn append(term: Term, log: ClusterId, prev: EntryId, of_term: Term) -> Bytes {
     let configuration = EntryId::default();
     let append = Append { term, log, configuration, prev, commit: Index(u64::MAX) };
-    leader_message(LeaderMessage::Append(append), alloc::vec![Entry::new(of_term, Payload::Noop).bytes])
+    leader_message(
+        LeaderMessage::Append(append),
+        alloc::vec![Entry::new(of_term, Payload::Noop).bytes],
+    )
 }
 
-/// Returns an append message that no leader sends, because its entry has a later term. It claims to know
-/// newer members.
-pub fn malformed_append(term: Term, log: ClusterId, configuration: EntryId, prev: EntryId) -> Bytes {
+/// Returns an append message that no leader sends, because its entry has a later term. It claims to
+/// know newer members.
+pub fn malformed_append(
+    term: Term,
+    log: ClusterId,
+    configuration: EntryId,
+    prev: EntryId,
+) -> Bytes {
     let append = Append { term, log, configuration, prev, commit: Index(u64::MAX) };
     leader_message(
         LeaderMessage::Append(append),
@@ -163,7 +175,14 @@ pub fn heartbeat(term: Term, round: u64) -> Bytes {
 }
 
 /// Returns a part of a snapshot, or of arbitrary bytes.
-pub fn piece(term: Term, log: ClusterId, last: EntryId, offset: u64, done: bool, bytes: Bytes) -> Bytes {
+pub fn piece(
+    term: Term,
+    log: ClusterId,
+    last: EntryId,
+    offset: u64,
+    done: bool,
+    bytes: Bytes,
+) -> Bytes {
     let configuration = EntryId::default();
     leader_message(
         LeaderMessage::Snapshot(SnapshotChunk {
@@ -198,7 +217,11 @@ pub fn read_at(question: u64, index: Index) -> Bytes {
 /// Returns the rejection of a write, which may have been appended.
 pub fn refused(seq: u64, attempt: u32) -> Bytes {
     bytes(|out| {
-        wire::write_service(out, Service::Refused { seq, attempt, why: WriteRejection::Overloaded }, &[])
+        wire::write_service(
+            out,
+            Service::Refused { seq, attempt, why: WriteRejection::Overloaded },
+            &[],
+        )
     })
 }
 

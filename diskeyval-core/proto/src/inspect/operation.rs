@@ -5,7 +5,9 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use crate::types::{Action, Batch, Condition, Expect, Expiry, LeaseAction, LeaseId, prefix_of_appended};
+use crate::types::{
+    Action, Batch, Condition, Expect, Expiry, LeaseAction, LeaseId, prefix_of_appended,
+};
 
 /// An operation of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +53,8 @@ pub enum Effect {
         /// The bounds of the number, which are included.
         within: (u64, u64),
     },
-    /// It sets a new key to this value, and lets it expire. The key of the operation is the prefix of the new one.
+    /// It sets a new key to this value, and lets it expire. The key of the operation is the prefix
+    /// of the new one.
     Append(Bytes, Expiry),
 }
 
@@ -78,7 +81,8 @@ pub enum Needs {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LevelThree {
-    /// The steps that make the value from the former one: how many bytes to skip, how many to keep, and what to insert.
+    /// The steps that make the value from the former one: how many bytes to skip, how many to keep,
+    /// and what to insert.
     pub patch: Option<Vec<(usize, usize, Bytes)>>,
     /// The revision since which the key has to be absent.
     pub absent_since: Option<u64>,
@@ -90,11 +94,18 @@ pub fn level_three(batch: &Batch) -> impl Iterator<Item = LevelThree> {
     batch.operations().map(|op| LevelThree {
         patch: match &op.action {
             Action::Patch(patch, _) => Some(
-                patch.steps().map(|(skip, keep, new)| (skip, keep, Bytes::copy_from_slice(new))).collect(),
+                patch
+                    .steps()
+                    .map(|(skip, keep, new)| (skip, keep, Bytes::copy_from_slice(new)))
+                    .collect(),
             ),
             _ => None,
         },
-        absent_since: if let Some(Condition::AbsentSince(since)) = op.condition { Some(since) } else { None },
+        absent_since: if let Some(Condition::AbsentSince(since)) = op.condition {
+            Some(since)
+        } else {
+            None
+        },
     })
 }
 
@@ -104,13 +115,15 @@ pub fn needs_level_four(batch: &Batch) -> bool {
     batch.operations().any(|op| matches!(op.action, Action::CheckCount { .. } | Action::Append(..)))
 }
 
-/// Returns `true` if a batch is a chained update with a predecessor: it expects revision 0, which the leader may replace.
+/// Returns `true` if a batch is a chained update with a predecessor: it expects revision 0, which
+/// the leader may replace.
 #[doc(hidden)]
 pub fn has_predecessor(batch: &Batch) -> bool {
     batch.link().is_some_and(|link| link.position > 0)
 }
 
-/// Returns the operations of a batch, in order. A patch of a Redis client appears as [`Effect::Set`] of an empty value.
+/// Returns the operations of a batch, in order. A patch of a Redis client appears as
+/// [`Effect::Set`] of an empty value.
 pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
     batch.operations().map(|op| Operation {
         key: if let Action::Append(..) = op.action {
@@ -130,7 +143,9 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
             Action::CheckCount { end, within } => Effect::CheckCount { end, within },
             Action::Append(value, expiry) => Effect::Append(value, expiry),
             Action::Delete => Effect::Delete,
-            Action::Add { by, within } => Effect::Add { by, within: within.unwrap_or((i64::MIN, i64::MAX)) },
+            Action::Add { by, within } => {
+                Effect::Add { by, within: within.unwrap_or((i64::MIN, i64::MAX)) }
+            }
         },
         needs: match op.condition {
             None => Needs::Nothing,

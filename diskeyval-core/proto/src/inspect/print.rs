@@ -26,7 +26,9 @@ pub(super) fn frame(f: &mut Formatter<'_>, frame: &Frame) -> Result {
         Frame::Raft(Received::LeaderMessage(leader_message, entries)) => {
             self::leader_message(f, leader_message, entries)
         }
-        Frame::Raft(Received::DurableMessage(durable_message)) => self::durable_message(f, durable_message),
+        Frame::Raft(Received::DurableMessage(durable_message)) => {
+            self::durable_message(f, durable_message)
+        }
         Frame::Service(service, payload) => self::service(f, service, payload),
     }
 }
@@ -68,7 +70,11 @@ fn leader_message(f: &mut impl Write, message: &LeaderMessage, entries: &[Entry]
         LeaderMessage::Commit { term, commit } => write!(f, "commit t{term} {commit}"),
         LeaderMessage::Stored { term, index } => write!(f, "stored t{term} {index}"),
         LeaderMessage::Heartbeat(heartbeat) => {
-            write!(f, "heartbeat t{} commit={} round={}", heartbeat.term, heartbeat.commit, heartbeat.round)
+            write!(
+                f,
+                "heartbeat t{} commit={} round={}",
+                heartbeat.term, heartbeat.commit, heartbeat.round
+            )
         }
         LeaderMessage::TimeoutNow { term } => write!(f, "timeout-now t{term}"),
         LeaderMessage::Offer { term } => write!(f, "offer t{term}: begin anew"),
@@ -91,11 +97,15 @@ fn durable_message(f: &mut impl Write, message: &DurableMessage) -> Result {
             let kind = if *pre { "pre-vote" } else { "vote" };
             write!(f, "{kind} t{term} {}", if *granted { "granted" } else { "refused" })
         }
-        DurableMessage::Appended { term, matched } => write!(f, "appended t{term} matched={matched}"),
+        DurableMessage::Appended { term, matched } => {
+            write!(f, "appended t{term} matched={matched}")
+        }
         DurableMessage::Conflict { term, probed, hint } => {
             write!(f, "conflict t{term} probed={probed} hint={hint}")
         }
-        DurableMessage::Confirmed { term, round, .. } => write!(f, "confirmed t{term} round={round}"),
+        DurableMessage::Confirmed { term, round, .. } => {
+            write!(f, "confirmed t{term} round={round}")
+        }
         DurableMessage::Received { term, last, offset, .. } => {
             write!(f, "received t{term} last={last} ..{offset}")
         }
@@ -113,8 +123,12 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
             }
             write!(f, " (attempt {attempt})")
         }
-        Service::Refused { seq, attempt, why } => write!(f, "refused #{seq} (attempt {attempt}): {why:?}"),
-        Service::TooNew { seq, attempt, why } => write!(f, "too new #{seq} (attempt {attempt}): {why}"),
+        Service::Refused { seq, attempt, why } => {
+            write!(f, "refused #{seq} (attempt {attempt}): {why:?}")
+        }
+        Service::TooNew { seq, attempt, why } => {
+            write!(f, "too new #{seq} (attempt {attempt}): {why}")
+        }
         Service::Read { question, by_lease } => {
             write!(f, "read-index question={question}{}", if *by_lease { " by lease" } else { "" })
         }
@@ -139,7 +153,9 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Init(Intent::Restore) => f.write_str("init from a backup"),
         Service::Roster(roster) => write!(f, "I serve {} observers", roster.observers.len()),
         Service::HostName(name) => write!(f, "my host is {name}"),
-        Service::Introduction(said) => write!(f, "my zone is {}", said.zone.as_deref().unwrap_or("unknown")),
+        Service::Introduction(said) => {
+            write!(f, "my zone is {}", said.zone.as_deref().unwrap_or("unknown"))
+        }
         Service::Lags { lags } => write!(f, "{} members lag", lags.len()),
         Service::Replicated { up_to } => write!(f, "all members hold {up_to}"),
         Service::Placement(said) => {
@@ -159,7 +175,9 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
             write!(f, "out of memory #{seq} (attempt {attempt}): the quota of {member} is {quota}")
         }
         Service::Watching { is_watching: true } => f.write_str("my programs watch for changes"),
-        Service::Watching { is_watching: false } => f.write_str("my programs no longer watch for changes"),
+        Service::Watching { is_watching: false } => {
+            f.write_str("my programs no longer watch for changes")
+        }
         Service::Changed { at, .. } => write!(f, "members changed by {at}"),
         Service::NotReconfigured { why, .. } => write!(f, "members not changed: {why:?}"),
     }
@@ -263,7 +281,9 @@ mod tests {
         ear.push(forge::write(1, &Command::Delete { key: "k\ney".into() }));
         let mut told = || ear.next_word().map(|word| word.to_string());
         assert_eq!(told().as_deref(), Some("goodbye: one two: ü"));
-        assert!(told().is_some_and(|word| word.starts_with("append t1 prev=18446744073709551615@1")));
+        assert!(
+            told().is_some_and(|word| word.starts_with("append t1 prev=18446744073709551615@1"))
+        );
         assert!(told().is_some_and(|word| word.contains("k\\ney")));
     }
 }

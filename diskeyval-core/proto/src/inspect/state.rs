@@ -8,8 +8,8 @@ use bytes::Bytes;
 use crate::io::Change;
 use crate::kv::{Applied, Decision, Decoder, Encoder, Journal, Machine, Snapshot, View};
 use crate::types::{
-    Batch, BatchResult, ClusterId, Command, Content, EntryId, Genesis, Incarnation, Index, Membership,
-    NodeId, Outcome, Owner, Payload, Seat, StorageKind, Term, Write, WriteResult,
+    Batch, BatchResult, ClusterId, Command, Content, EntryId, Genesis, Incarnation, Index,
+    Membership, NodeId, Outcome, Owner, Payload, Seat, StorageKind, Term, Write, WriteResult,
 };
 
 /// The state of a single-node cluster.
@@ -77,20 +77,22 @@ impl State {
     pub fn write(&mut self, session: u64, seq: u64, floor: u64, command: Command) -> Decided {
         let write = Payload::Write(Write { session, seq, floor, content: command.into() });
         match self.machine.apply(self.machine.applied().next(), write) {
-            Applied::Write { decision: Decision::First(WriteResult::Command(outcome)), update, .. } => {
-                Decided::First(outcome, update.as_ref().map(Change::from))
-            }
-            Applied::Write { decision: Decision::Repeated(WriteResult::Command(outcome)), .. } => {
-                Decided::Repeated(outcome)
-            }
+            Applied::Write {
+                decision: Decision::First(WriteResult::Command(outcome)),
+                update,
+                ..
+            } => Decided::First(outcome, update.as_ref().map(Change::from)),
+            Applied::Write {
+                decision: Decision::Repeated(WriteResult::Command(outcome)), ..
+            } => Decided::Repeated(outcome),
             Applied::Write { decision: Decision::Stale, .. } => Decided::Stale,
             // Also a number that a batch had before.
             _ => Decided::NoSession,
         }
     }
 
-    /// Applies a batch, as [`State::write`] applies a command. Returns its result, and the changes if it took effect now.
-    /// `None`: it has no effect, and its result is not known.
+    /// Applies a batch, as [`State::write`] applies a command. Returns its result, and the changes
+    /// if it took effect now. `None`: it has no effect, and its result is not known.
     pub fn batch(
         &mut self,
         session: u64,
@@ -100,8 +102,11 @@ impl State {
     ) -> Option<(BatchResult, Vec<Change>)> {
         let (index, operations) = (self.machine.applied().next(), batch.into_operations().ok()?);
         let content = Content::Batch(operations.clone());
-        let applied = self.machine.apply(index, Payload::Write(Write { session, seq, floor, content }));
-        self.journal.iter_mut().for_each(|journal| journal.record(index, Some(&operations), &applied));
+        let applied =
+            self.machine.apply(index, Payload::Write(Write { session, seq, floor, content }));
+        self.journal
+            .iter_mut()
+            .for_each(|journal| journal.record(index, Some(&operations), &applied));
         let (decision, updates) = match applied {
             Applied::Batch { decision, updates, .. } => (decision, updates),
             Applied::Write { decision, update, .. } => (decision, update.into_iter().collect()),
@@ -126,8 +131,8 @@ impl State {
         self.machine.hash()
     }
 
-    /// Returns a snapshot, encoded in parts of this size. `None` if the stored hash does not match the
-    /// keys.
+    /// Returns a snapshot, encoded in parts of this size. `None` if the stored hash does not match
+    /// the keys.
     pub fn snapshot(&self, piece: usize) -> Option<Bytes> {
         let last = EntryId { index: self.machine.applied(), term: Term(1) };
         let configuration = EntryId { index: Index(1), term: Term(1) };

@@ -1,7 +1,8 @@
 //! Optimistic transactions, as far as those of programs and of Redis clients are alike.
 //!
-//! A transaction reads from one state and buffers its changes. It commits one batch with an operation for each key that it has used.
-//! The operation of a key that was read expects the revision that was read, so the batch fails on a conflict.
+//! A transaction reads from one state and buffers its changes. It commits one batch with an
+//! operation for each key that it has used. The operation of a key that was read expects the
+//! revision that was read, so the batch fails on a conflict.
 
 use bytes::Bytes;
 
@@ -23,7 +24,8 @@ pub enum Change {
 }
 
 impl Access {
-    /// Returns the value as the transaction sees it. Without a change, that is a read of the stored one.
+    /// Returns the value as the transaction sees it. Without a change, that is a read of the stored
+    /// one.
     #[inline]
     pub fn get<'s>(&mut self, stored: impl FnOnce() -> Option<Found<'s>>) -> Option<Bytes> {
         match &self.change {
@@ -40,7 +42,8 @@ impl Access {
     /// Buffers a new value.
     #[inline]
     pub fn set(&mut self, value: Bytes, expiry: Expiry) {
-        // What was set before in this transaction is not committed yet, and so the store cannot keep its expiry.
+        // What was set before in this transaction is not committed yet, and so the store cannot
+        // keep its expiry.
         let expiry = match &self.change {
             Some(Change::Set(_, before)) if expiry == Expiry::Keep => *before,
             Some(Change::Deleted) if expiry == Expiry::Keep => Expiry::Never,

@@ -1,4 +1,5 @@
-//! Values for the tests of the three crates. Outside this crate, they cannot be built field by field.
+//! Values for the tests of the three crates. Outside this crate, they cannot be built field by
+//! field.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -9,14 +10,15 @@ use bytes::Bytes;
 use crate::inspect::state::State;
 use crate::kv::map::{Map, Pair, Slot, is_small};
 use crate::kv::{
-    Backup, BackupReader, BackupStream, BadBackup, Journal, JournalPage, JournalScope, Machine, Snapshot,
-    View,
+    Backup, BackupReader, BackupStream, BadBackup, Journal, JournalPage, JournalScope, Machine,
+    Snapshot, View,
 };
 use crate::testkit::id;
 use crate::types::{
-    Batch, BatchResult, Cause, ClusterId, Content, EntryId, Genesis, Incarnation, Index, LeaseAction,
-    LeaseId, MemberRole, MemberStatus, Membership, NodeId, Op, OpResult, Owner, Payload, Position, RaftRole,
-    Refusal, Seat, Standing, Status, StorageKind, Term, Update, Versioned, Write,
+    Batch, BatchResult, Cause, ClusterId, Content, EntryId, Genesis, Incarnation, Index,
+    LeaseAction, LeaseId, MemberRole, MemberStatus, Membership, NodeId, Op, OpResult, Owner,
+    Payload, Position, RaftRole, Refusal, Seat, Standing, Status, StorageKind, Term, Update,
+    Versioned, Write,
 };
 
 /// Begins, changes or ends the journal of a state.
@@ -42,21 +44,28 @@ pub const DATE: Duration = Duration::from_secs(1_800_000_000);
 /// Returns the state after these batches, all at time 0. The first one has the revision 3.
 pub(crate) fn state(batches: impl IntoIterator<Item = Batch>) -> Snapshot {
     let node = NodeId::new("n1").expect("a name");
-    let members = Membership::of(vec![Seat { id: node.clone(), bound: Some(Incarnation(1)), address: None }]);
+    let members =
+        Membership::of(vec![Seat { id: node.clone(), bound: Some(Incarnation(1)), address: None }]);
     let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
     let mut machine = Machine::default();
     machine.apply(Index(1), Payload::Genesis(genesis.clone()));
-    machine.apply(Index(2), Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 1 }));
+    machine.apply(
+        Index(2),
+        Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 1 }),
+    );
     for (seq, batch) in (1..).zip(batches) {
         let content = Content::Batch(batch.into_operations().expect("a good batch"));
-        machine
-            .apply(machine.applied().next(), Payload::Write(Write { session: 2, seq, floor: seq, content }));
+        machine.apply(
+            machine.applied().next(),
+            Payload::Write(Write { session: 2, seq, floor: seq, content }),
+        );
     }
     let last = EntryId { index: machine.applied(), term: Term(1) };
     Snapshot { last, genesis, configuration: EntryId { index: Index(1), term: Term(1) }, machine }
 }
 
-/// Returns a state with a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
+/// Returns a state with a key that stays, keys that live 10 s and 100 s, and a key with a lease of
+/// 50 s.
 pub(crate) fn expiring() -> Snapshot {
     let keys = [
         Op::set("stays", "v"),
@@ -88,7 +97,8 @@ pub fn view_after(batches: impl IntoIterator<Item = Batch>) -> View {
     state(batches).machine.view()
 }
 
-/// Returns a backup of a key that stays, keys that live 10 s and 100 s, and a key with a lease of 50 s.
+/// Returns a backup of a key that stays, keys that live 10 s and 100 s, and a key with a lease of
+/// 50 s.
 pub fn expiring_backup(date: Option<Duration>) -> Backup {
     backup(expiring(), date)
 }
@@ -145,7 +155,8 @@ pub(crate) fn life(number: u128) -> Incarnation {
     Incarnation(number << 96)
 }
 
-/// Returns the status of one of three admitted nodes, from 1 to 3. The first leads in term 7, and nothing is wrong.
+/// Returns the status of one of three admitted nodes, from 1 to 3. The first leads in term 7, and
+/// nothing is wrong.
 pub fn node(number: usize) -> Status {
     let leads = number == 1;
     let member = |(seat, name): (u128, &&str)| MemberStatus {
@@ -214,7 +225,9 @@ impl SmallTree {
     /// Gives a key a value, and returns the one that it had. Only a small pair is ever packed.
     pub fn insert(&mut self, key: &Bytes, value: &Versioned, packs: bool) -> Option<Versioned> {
         match packs && is_small(key.len(), value.value.len()) {
-            true => self.0.insert(key, Slot::Packed { number: value.revision, bytes: &value.value }),
+            true => {
+                self.0.insert(key, Slot::Packed { number: value.revision, bytes: &value.value })
+            }
             false => self.0.insert(key, Slot::Loose { key, value }),
         }
     }

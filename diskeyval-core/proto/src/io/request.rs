@@ -1,4 +1,5 @@
-//! What each kind of request needs, whether it changes anything, and how it is measured and refused.
+//! What each kind of request needs, whether it changes anything, and how it is measured and
+//! refused.
 
 use core::time::Duration;
 
@@ -93,7 +94,8 @@ impl Request {
         }
     }
 
-    /// Returns `true` if this request can change anything. If its answer is lost, the outcome is then unknown.
+    /// Returns `true` if this request can change anything. If its answer is lost, the outcome is
+    /// then unknown.
     pub(crate) fn has_effect(&self) -> bool {
         match self {
             Request::Write(_)
@@ -128,7 +130,8 @@ impl Request {
         }
     }
 
-    /// Returns the answer to this request if it is refused, by a node or by a client. Some answers have no place for an error.
+    /// Returns the answer to this request if it is refused, by a node or by a client. Some answers
+    /// have no place for an error.
     pub(crate) fn refused(&self, why: impl Into<Error>) -> Answer {
         let why = why.into();
         match self {

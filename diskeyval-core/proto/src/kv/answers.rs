@@ -1,6 +1,7 @@
 //! The numbered writes of one writer that were applied, with their results.
 //!
-//! 1. All writes with numbers below the low-water mark (`floor`) have ended for their writer, and are never applied again.
+//! 1. All writes with numbers below the low-water mark (`floor`) have ended for their writer, and
+//!    are never applied again.
 //! 2. At and above it, a result is stored for exactly those numbers that were applied.
 
 use alloc::collections::VecDeque;
@@ -45,8 +46,8 @@ pub(super) struct Answers {
     batch_bytes: usize,
 }
 
-/// The sum of the hashes of all results with numbers below `end`. Most results are dropped before their hash is needed, so the
-/// others are added when the hash of the whole state is due.
+/// The sum of the hashes of all results with numbers below `end`. Most results are dropped before
+/// their hash is needed, so the others are added when the hash of the whole state is due.
 #[derive(Clone, Debug, Default, Hash)]
 struct Summed {
     end: u64,
@@ -60,10 +61,15 @@ impl Default for Answers {
 }
 
 impl Answers {
-    /// Checks whether a write has been applied before. A new one is at most `window` above the low-water mark. Its entry declares
-    /// all numbers below `floor` as ended, so their results are dropped. `session` is the writer's session.
+    /// Checks whether a write has been applied before. A new one is at most `window` above the
+    /// low-water mark. Its entry declares all numbers below `floor` as ended, so their results are
+    /// dropped. `session` is the writer's session.
     #[inline(always)]
-    pub(super) fn check_repeat(&mut self, (session, seq, floor): (u64, u64, u64), window: u64) -> Verdict {
+    pub(super) fn check_repeat(
+        &mut self,
+        (session, seq, floor): (u64, u64, u64),
+        window: u64,
+    ) -> Verdict {
         while self.floor < floor.min(seq) {
             if let Some(Some(result)) = self.results.pop_front() {
                 self.batch_bytes -= batch_bytes(&result);
@@ -95,7 +101,8 @@ impl Answers {
     pub(super) fn record(&mut self, (session, seq): (u64, u64), result: WriteResult) {
         let Ok(ahead) = usize::try_from(seq - self.floor) else { return };
         if seq < self.summed.end {
-            self.summed.hashes = self.summed.hashes.wrapping_add(answer_hash(session, seq, &result));
+            self.summed.hashes =
+                self.summed.hashes.wrapping_add(answer_hash(session, seq, &result));
         }
         self.batch_bytes += batch_bytes(&result);
         if self.results.len() < ahead {
@@ -136,21 +143,28 @@ impl Answers {
     /// Returns the sum of the hashes of all results.
     pub(super) fn hash(&self, session: u64) -> u128 {
         let from = self.summed.end.max(self.floor);
-        let known = usize::try_from(from - self.floor).unwrap_or(usize::MAX).min(self.results.len());
+        let known =
+            usize::try_from(from - self.floor).unwrap_or(usize::MAX).min(self.results.len());
         let hash = |(seq, result): (u64, &Option<WriteResult>)| {
             result.as_ref().map_or(0, |result| answer_hash(session, seq, result))
         };
-        (from..).zip(self.results.range(known..)).map(hash).fold(self.summed.hashes, u128::wrapping_add)
+        (from..)
+            .zip(self.results.range(known..))
+            .map(hash)
+            .fold(self.summed.hashes, u128::wrapping_add)
     }
 
     /// Adds the hashes of the results that were recorded since the last time.
     pub(super) fn sum_up(&mut self, session: u64) {
-        self.summed = Summed { hashes: self.hash(session), end: self.floor + self.results.len() as u64 };
+        self.summed =
+            Summed { hashes: self.hash(session), end: self.floor + self.results.len() as u64 };
     }
 
-    /// Returns `true` if a node can have written this to a snapshot: a list never ends with a gap, nor exceeds the window.
+    /// Returns `true` if a node can have written this to a snapshot: a list never ends with a gap,
+    /// nor exceeds the window.
     pub(super) fn is_possible(&self, window: u64) -> bool {
-        let within = self.results.len() as u64 <= window && self.floor.checked_add(window).is_some();
+        let within =
+            self.results.len() as u64 <= window && self.floor.checked_add(window).is_some();
         self.results.back().is_none_or(Option::is_some) && within
     }
 }
@@ -166,7 +180,9 @@ fn batch_bytes(result: &WriteResult) -> usize {
 fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
     let (kind, revision, detail) = match result {
         WriteResult::Command(Outcome::Set { revision }) => (1, *revision, 0),
-        WriteResult::Command(Outcome::Deleted { revision, found }) => (2, *revision, u64::from(*found)),
+        WriteResult::Command(Outcome::Deleted { revision, found }) => {
+            (2, *revision, u64::from(*found))
+        }
         WriteResult::Command(Outcome::Swapped { revision }) => (3, *revision, 0),
         WriteResult::Command(Outcome::Mismatch { revision, actual }) => (4, *revision, *actual),
         // As below, for the encoding of this one result.
@@ -177,7 +193,9 @@ fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
         }
     };
     let mut bytes = [0; 40];
-    for (chunk, field) in bytes.as_chunks_mut().0.iter_mut().zip([session, seq, kind, revision, detail]) {
+    for (chunk, field) in
+        bytes.as_chunks_mut().0.iter_mut().zip([session, seq, kind, revision, detail])
+    {
         *chunk = u64::to_le_bytes(field);
     }
     xxh3_128(&bytes)

@@ -1,7 +1,8 @@
 //! Backups: all keys at one revision, as a stream of bytes.
 //!
-//! A backup is a header with its date (`backup/date.rs`), followed by a snapshot (`snapshot.rs`). Backups of the first releases
-//! have no header. The core has no wall clock, so a driver supplies the time of day, and the state itself never depends on it.
+//! A backup is a header with its date (`backup/date.rs`), followed by a snapshot (`snapshot.rs`).
+//! Backups of the first releases have no header. The core has no wall clock, so a driver supplies
+//! the time of day, and the state itself never depends on it.
 
 mod date;
 #[cfg(test)]
@@ -24,10 +25,12 @@ use date::{Date, HEADER};
 /// The largest size of a chunk of a backup in bytes.
 const MAX_CHUNK_BYTES: usize = 256 << 10;
 
-/// The [reason](BadBackup::why) for a file whose only fault is that it goes on after the backup. It has another remedy than damage.
+/// The [reason](BadBackup::why) for a file whose only fault is that it goes on after the backup. It
+/// has another remedy than damage.
 pub const BYTES_FOLLOW_BACKUP: &str = "other bytes follow a whole backup";
 
-/// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while writes continue.
+/// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while
+/// writes continue.
 #[doc(alias = "snapshot")]
 #[must_use = "a backup is made while its chunks are taken"]
 #[derive(Clone, Debug, Hash)]
@@ -60,15 +63,15 @@ impl BackupStream {
         BackupStream { making: Box::new(making) }
     }
 
-    /// Sets the replicated time of the backup to the node's estimate. The time in the state is that of its
-    /// last entry, and may be a minute older.
+    /// Sets the replicated time of the backup to the node's estimate. The time in the state is that
+    /// of its last entry, and may be a minute older.
     pub(crate) fn frozen_at(mut self, time: u64) -> BackupStream {
         self.making.time = self.making.time.max(time);
         self
     }
 
-    /// Sets the date of the backup: the time of day at which the engine has answered, as the time since 1970 (UTC). Has no effect
-    /// once a chunk was taken.
+    /// Sets the date of the backup: the time of day at which the engine has answered, as the time
+    /// since 1970 (UTC). Has no effect once a chunk was taken.
     ///
     /// Only a driver of your own has to call this. A backup from a node of an adapter has its date.
     pub fn set_date(&mut self, since_1970: Duration) {
@@ -114,23 +117,25 @@ pub struct Backup {
 impl Backup {
     /// Returns all keys of the backup, with the times to live that they had at its date.
     pub fn view(&self) -> View {
-        self.snapshot
-            .machine
-            .view_at(self.date.map_or(0, |date| date.time).max(self.snapshot.machine.expiries().time()))
+        self.snapshot.machine.view_at(
+            self.date.map_or(0, |date| date.time).max(self.snapshot.machine.expiries().time()),
+        )
     }
 
-    /// Returns when the backup was made, as the time since 1970 (UTC). Backups of the first releases have no date.
+    /// Returns when the backup was made, as the time since 1970 (UTC). Backups of the first
+    /// releases have no date.
     pub fn date(&self) -> Option<Duration> {
         self.date.map(|date| Duration::from_millis(date.since_1970))
     }
 
-    /// Returns the backup as it is at a time of day, given as the time since 1970 (UTC). Keys and leases that have expired by then
-    /// are gone, and the others have that much less to live. Revision and date stay the same.
+    /// Returns the backup as it is at a time of day, given as the time since 1970 (UTC). Keys and
+    /// leases that have expired by then are gone, and the others have that much less to live.
+    /// Revision and date stay the same.
     ///
     /// A time before the date counts as the date. A backup without a date is returned unchanged.
     ///
-    /// `restore` and `init_from` of the adapters count the time themselves. A driver of your own calls this before
-    /// [`Request::Restore`](crate::Request::Restore).
+    /// `restore` and `init_from` of the adapters count the time themselves. A driver of your own
+    /// calls this before [`Request::Restore`](crate::Request::Restore).
     #[must_use]
     pub fn as_of(mut self, since_1970: Duration) -> Backup {
         // A state of level 1 has no time, and nothing in it expires.
@@ -162,7 +167,8 @@ impl Backup {
     }
 }
 
-/// Advances a state to a time, and removes everything that is due, by the entries that a leader would have appended.
+/// Advances a state to a time, and removes everything that is due, by the entries that a leader
+/// would have appended.
 fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
     let Snapshot { last, genesis, configuration, mut machine } = snapshot;
     loop {
@@ -343,7 +349,8 @@ impl BackupVerifier {
 
     /// Works like [`BackupReader::finish`].
     pub fn finish(self) -> Result<BackupSummary, BadBackup> {
-        let (cluster, revision, keys) = self.0.decoder.finish().ok_or_else(|| self.0.missing_rest())?;
+        let (cluster, revision, keys) =
+            self.0.decoder.finish().ok_or_else(|| self.0.missing_rest())?;
         let date = self.0.date().map(|date| Duration::from_millis(date.since_1970));
         Ok(BackupSummary { cluster, revision, keys, date })
     }
@@ -356,7 +363,8 @@ impl BackupPairs {
         BackupPairs { reader, now: millis(since_1970), expired: 0 }
     }
 
-    /// Takes the next bytes, and returns the pairs that end in them. These may be damaged unless [`finish`](Self::finish) succeeds.
+    /// Takes the next bytes, and returns the pairs that end in them. These may be damaged unless
+    /// [`finish`](Self::finish) succeeds.
     ///
     /// # Errors
     /// The bytes cannot belong to a backup.
@@ -368,7 +376,12 @@ impl BackupPairs {
             // Without a date, nothing has expired.
             let has_expired = now.is_some() && left == Some(0);
             self.expired += usize::from(has_expired);
-            (!has_expired).then(|| BackupPair { key, value, ttl: left.map(Duration::from_millis), has_lease })
+            (!has_expired).then(|| BackupPair {
+                key,
+                value,
+                ttl: left.map(Duration::from_millis),
+                has_lease,
+            })
         };
         Ok(self.reader.decoder.take_pairs().into_iter().filter_map(alive).collect())
     }
@@ -378,7 +391,11 @@ impl BackupPairs {
     /// # Errors
     /// Bytes are missing at the end.
     pub fn finish(&self) -> Result<usize, BadBackup> {
-        if self.reader.decoder.is_done() { Ok(self.expired) } else { Err(self.reader.missing_rest()) }
+        if self.reader.decoder.is_done() {
+            Ok(self.expired)
+        } else {
+            Err(self.reader.missing_rest())
+        }
     }
 }
 
@@ -393,8 +410,9 @@ impl<D: Decode> Dated<D> {
             self.decode(&held)?;
         } else if let Some(header) = held.first_chunk() {
             let why = "the checksum of its header does not match, so its date was changed";
-            self.start =
-                Start::Dated(Date::decode(header).ok_or_else(|| BadBackup { at: 0, why: why.into() })?);
+            self.start = Start::Dated(
+                Date::decode(header).ok_or_else(|| BadBackup { at: 0, why: why.into() })?,
+            );
         }
         self.decode(rest)
     }
@@ -407,9 +425,13 @@ impl<D: Decode> Dated<D> {
         self.decoder.push(bytes).map_err(|why| {
             let why = match why {
                 _ if self.decoder.is_done() => BYTES_FOLLOW_BACKUP.into(),
-                NotASnapshot::Newer(_) => format!("{why}, which only a later version of diskeyval reads"),
+                NotASnapshot::Newer(_) => {
+                    format!("{why}, which only a later version of diskeyval reads")
+                }
                 NotASnapshot::Malformed if self.read_bytes() == 0 => {
-                    "its beginning cannot be understood (unpack a compressed backup first; an export needs `import`)".into()
+                    "its beginning cannot be understood (unpack a compressed backup first; an \
+                     export needs `import`)"
+                        .into()
                 }
                 NotASnapshot::Malformed | NotASnapshot::Changed => why.to_string(),
             };

@@ -1,7 +1,8 @@
 //! Exactly-once writes of clients, which send them to one node after the other.
 //!
-//! The session of a client is a lease. While it lives, the results of its writes are stored, so every node gives the same
-//! answer to a repetition. A write of a session that has ended has no effect.
+//! The session of a client is a lease. While it lives, the results of its writes are stored, so
+//! every node gives the same answer to a repetition. A write of a session that has ended has no
+//! effect.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -12,7 +13,8 @@ use super::answers::{Answers, Verdict};
 use crate::mutants::{Mutant, is};
 use crate::types::{ClientNumber, LeaseId, WriteResult};
 
-/// The largest difference between the number of a client's write and the low-water mark of its session.
+/// The largest difference between the number of a client's write and the low-water mark of its
+/// session.
 pub(crate) const CLIENT_WINDOW: u64 = 8192;
 
 /// The results of writes, by session.
@@ -80,8 +82,8 @@ impl Clients {
         for answers in sessions.values_mut() {
             answers.count_bytes();
         }
-        let is_possible =
-            sessions.len() == len && sessions.values().all(|answers| answers.is_possible(CLIENT_WINDOW));
+        let is_possible = sessions.len() == len
+            && sessions.values().all(|answers| answers.is_possible(CLIENT_WINDOW));
         is_possible.then_some(Clients { sessions })
     }
 

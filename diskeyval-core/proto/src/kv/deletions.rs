@@ -1,7 +1,9 @@
-//! The latest deletions. An absent key has no revision, so only they show whether it was there meanwhile.
+//! The latest deletions. An absent key has no revision, so only they show whether it was there
+//! meanwhile.
 //!
-//! Every node keeps them from its start, for its views. From the first entry of level 3 on, they are part of the replicated state:
-//! snapshots have them, and [`Condition::AbsentSince`](crate::types::Condition) depends on them.
+//! Every node keeps them from its start, for its views. From the first entry of level 3 on, they
+//! are part of the replicated state: snapshots have them, and
+//! [`Condition::AbsentSince`](crate::types::Condition) depends on them.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -12,7 +14,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::bounded::bounded;
 
-/// The number of latest deletions that count. The result of a condition depends on it, so it never changes.
+/// The number of latest deletions that count. The result of a condition depends on it, so it never
+/// changes.
 const REMEMBERED: usize = 1 << 16;
 
 /// The size of the parts that views share. The first deletion after a view copies the last chunk.
@@ -45,7 +48,8 @@ impl Deletions {
         let Some(StoredDeletions { after, deletions }) = stored else {
             return Deletions { seen_after: revision, ..Deletions::default() };
         };
-        let chunks = deletions.chunks(DELETIONS_PER_CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect();
+        let chunks =
+            deletions.chunks(DELETIONS_PER_CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect();
         Deletions { chunks: Arc::new(chunks), seen_after: after, replicated_after: Some(after) }
     }
 
@@ -111,7 +115,9 @@ impl Deletions {
 
     /// Returns `true` if this node remembers a deletion after one revision, up to another.
     pub(super) fn has_any(&self, after: u64, until: u64) -> bool {
-        self.latest().take_while(|(revision, _)| *revision > after).any(|(revision, _)| revision <= until)
+        self.latest()
+            .take_while(|(revision, _)| *revision > after)
+            .any(|(revision, _)| revision <= until)
     }
 
     /// Returns for each key how many of its deletions after a revision this node remembers.
@@ -170,6 +176,9 @@ mod tests {
             }
         }
         assert!(old.chunks.len() <= REMEMBERED / DELETIONS_PER_CHUNK + 1);
-        assert_eq!(old.stored().map(|stored| stored.deletions), new.stored().map(|stored| stored.deletions));
+        assert_eq!(
+            old.stored().map(|stored| stored.deletions),
+            new.stored().map(|stored| stored.deletions)
+        );
     }
 }

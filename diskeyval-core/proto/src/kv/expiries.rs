@@ -1,14 +1,15 @@
 //! Keys that expire, and leases.
 //!
-//! 1. The *replicated time* is a part of the state. Entries advance it, and it never goes back. All times and
-//!    durations in this file are milliseconds.
+//! 1. The *replicated time* is a part of the state. Entries advance it, and it never goes back. All
+//!    times and durations in this file are milliseconds.
 //! 2. A key expires at a time of its own, or when the lease to which it is attached ends.
-//! 3. A key or lease whose time has come is *due*. It is removed by a following *tick*, an entry that does nothing else
-//!    ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at the same revision.
+//! 3. A key or lease whose time has come is *due*. It is removed by a following *tick*, an entry
+//!    that does nothing else ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at
+//!    the same revision.
 //! 4. The *session* of a remote client is a lease without keys, whose owner is that client.
 //!
-//! Each node of the trees knows the earliest time below it. That saves a second tree in the order of time,
-//! and lets a snapshot load in the order of the keys.
+//! Each node of the trees knows the earliest time below it. That saves a second tree in the order
+//! of time, and lets a snapshot load in the order of the keys.
 
 use alloc::vec::Vec;
 
@@ -16,12 +17,14 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 
-use super::map::{Emptied, Map, Pair, Slot, TimedAscending, TimedEmptied, TimedMap, Value, is_small};
+use super::map::{
+    Emptied, Map, Pair, Slot, TimedAscending, TimedEmptied, TimedMap, Value, is_small,
+};
 use crate::mutants::{Mutant, is};
 use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
 
-/// The maximum number of keys that one tick expires. The keys of a lease are never split, so the last lease
-/// of a tick may exceed it.
+/// The maximum number of keys that one tick expires. The keys of a lease are never split, so the
+/// last lease of a tick may exceed it.
 pub(crate) const MAX_EXPIRED_PER_TICK: usize = 4096;
 
 /// The maximum number of keys that are attached to one lease.
@@ -33,7 +36,8 @@ pub(super) const MAX_LEASES: usize = 1 << 16;
 /// The expiry of all keys, and all leases. Nothing is stored for a key that never expires.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Expiries {
-    /// The replicated time, counted from the start of the cluster's first leader. Applied entries advance it.
+    /// The replicated time, counted from the start of the cluster's first leader. Applied entries
+    /// advance it.
     time: u64,
     /// The expiry of each key that has one.
     keys: TimedMap<KeyExpiry>,
@@ -57,8 +61,8 @@ pub(crate) enum KeyExpiry {
 }
 
 impl KeyExpiry {
-    /// Calls `store` with this expiry in the form in which a map stores it. If it is packed, the number is
-    /// the time or the id of the lease, and one more byte marks a lease.
+    /// Calls `store` with this expiry in the form in which a map stores it. If it is packed, the
+    /// number is the time or the id of the lease, and one more byte marks a lease.
     #[inline(always)]
     fn with_slot<R>(self, key: &[u8], store: impl FnOnce(Slot<'_, KeyExpiry>) -> R) -> R {
         let (number, kind): (u64, &[u8]) = match self {
@@ -109,8 +113,8 @@ pub(super) struct Lease {
     ttl: u64,
     /// The replicated time at which the lease ends, unless it is renewed.
     ends_at: u64,
-    /// The id (`ClientKey`) of the remote client that was granted the lease; no other client may use it. 0 if
-    /// it was granted to the program of a node. Snapshots store the owners separately.
+    /// The id (`ClientKey`) of the remote client that was granted the lease; no other client may
+    /// use it. 0 if it was granted to the program of a node. Snapshots store the owners separately.
     #[serde(skip)]
     owner: u128,
     /// The number of attached keys. It is counted again when a snapshot is loaded.
@@ -127,7 +131,8 @@ impl Value for Lease {
     }
 }
 
-/// Returns the entry of a key in [`Expiries::keys_by_lease`]: the encoded id of its lease, then the key.
+/// Returns the entry of a key in [`Expiries::keys_by_lease`]: the encoded id of its lease, then the
+/// key.
 fn key_with_lease(lease: LeaseId, key: &[u8]) -> Bytes {
     compact(&[&lease_key(lease), key])
 }
@@ -196,9 +201,9 @@ impl Expiries {
         self.leases.get(&lease_key(id)).map(Pair::value)
     }
 
-    /// Returns how far the clock of a leader may run ahead of the replicated time: an eighth of the time
-    /// until the next expiry, at least 2 s and at most 2 min. So an outage, in which no entry advances the
-    /// replicated time, uses up at most this much of a time to live.
+    /// Returns how far the clock of a leader may run ahead of the replicated time: an eighth of the
+    /// time until the next expiry, at least 2 s and at most 2 min. So an outage, in which no entry
+    /// advances the replicated time, uses up at most this much of a time to live.
     pub(crate) fn max_time_jump(&self) -> u64 {
         let left = self.earliest_time().map_or(0, |first| first.saturating_sub(self.time));
         (left / 8).clamp(2_000, 120_000)
@@ -214,7 +219,8 @@ impl Expiries {
         self.keys.get(key).map(Pair::value)
     }
 
-    /// Returns the time to live that a key has left at `time`, or `None` if the key does not expire.
+    /// Returns the time to live that a key has left at `time`, or `None` if the key does not
+    /// expire.
     pub(super) fn time_left(&self, key: &[u8], time: u64) -> Option<u64> {
         let ends_at = match self.get(key)? {
             KeyExpiry::At(ends_at) => ends_at,
@@ -257,7 +263,8 @@ impl Expiries {
         previous
     }
 
-    /// Adds the expiry of a key to `hash` and `bytes`, and attaches the key to its lease, if it has one.
+    /// Adds the expiry of a key to `hash` and `bytes`, and attaches the key to its lease, if it has
+    /// one.
     fn register_expiry(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_add(key_hash(key, expiry));
         self.bytes += state_bytes::of_expiry(key.len());
@@ -273,8 +280,8 @@ impl Expiries {
         }
     }
 
-    /// Subtracts the expiry of a key from `hash` and `bytes`, and detaches the key from its lease, if it has
-    /// one.
+    /// Subtracts the expiry of a key from `hash` and `bytes`, and detaches the key from its lease,
+    /// if it has one.
     fn unregister_expiry(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_sub(key_hash(key, expiry));
         self.bytes -= state_bytes::of_expiry(key.len());
@@ -284,7 +291,8 @@ impl Expiries {
         }
     }
 
-    /// Returns whether another key can be attached to a lease, or `None` if the lease does not exist.
+    /// Returns whether another key can be attached to a lease, or `None` if the lease does not
+    /// exist.
     pub(super) fn has_room(&self, id: LeaseId) -> Option<bool> {
         self.lease(id).map(|lease| lease.keys < MAX_KEYS_PER_LEASE)
     }
@@ -294,14 +302,18 @@ impl Expiries {
         self.lease(id).map(|lease| lease.owner)
     }
 
-    /// Returns `true` if keys are attached to a lease. A lease that is the session of a client has none.
+    /// Returns `true` if keys are attached to a lease. A lease that is the session of a client has
+    /// none.
     pub(crate) fn has_keys(&self, id: LeaseId) -> bool {
         self.lease(id).is_some_and(|lease| lease.keys > 0)
     }
 
-    /// Returns the leases that have no keys, and whose owner passes a test. These include all sessions of
-    /// those owners.
-    pub(crate) fn leases_without_keys(&self, is_wanted_owner: impl Fn(u128) -> bool) -> Vec<LeaseId> {
+    /// Returns the leases that have no keys, and whose owner passes a test. These include all
+    /// sessions of those owners.
+    pub(crate) fn leases_without_keys(
+        &self,
+        is_wanted_owner: impl Fn(u128) -> bool,
+    ) -> Vec<LeaseId> {
         let leases = self.leases().into_iter();
         leases
             .filter(|(_, lease)| lease.keys == 0 && is_wanted_owner(lease.owner))
@@ -329,8 +341,8 @@ impl Expiries {
         })
     }
 
-    /// Removes a lease and the expiry of its keys. Returns the keys, which the caller must delete, or `None`
-    /// if the lease does not exist.
+    /// Removes a lease and the expiry of its keys. Returns the keys, which the caller must delete,
+    /// or `None` if the lease does not exist.
     pub(super) fn revoke(&mut self, id: LeaseId) -> Option<Vec<Bytes>> {
         self.lease(id)?;
         let id_bytes = lease_key(id);
@@ -349,8 +361,8 @@ impl Expiries {
         Some(keys)
     }
 
-    /// Removes and returns the keys and leases that are due, until [`MAX_EXPIRED_PER_TICK`] keys are reached. Leases
-    /// without keys do not count towards that. The caller must delete the keys.
+    /// Removes and returns the keys and leases that are due, until [`MAX_EXPIRED_PER_TICK`] keys
+    /// are reached. Leases without keys do not count towards that. The caller must delete the keys.
     ///
     /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
@@ -361,7 +373,9 @@ impl Expiries {
             && first <= self.time
         {
             if self.earliest_key_time() == Some(first) {
-                let Some(key) = self.keys.first_due().map(|pair| pair.key().to_bytes()) else { break };
+                let Some(key) = self.keys.first_due().map(|pair| pair.key().to_bytes()) else {
+                    break;
+                };
                 self.set(&key, None);
                 keys.push(key);
             } else {
@@ -393,8 +407,8 @@ impl Expiries {
         }
     }
 
-    /// Returns the hash of the expiries, the leases and the time. It is zero if there are no expiries or leases
-    /// and the time is zero.
+    /// Returns the hash of the expiries, the leases and the time. It is zero if there are no
+    /// expiries or leases and the time is zero.
     pub(super) fn hash(&self) -> u128 {
         self.hash.wrapping_add(u128::from(self.time) << 64)
     }
@@ -410,9 +424,13 @@ impl Expiries {
         owners.filter(|(_, owner)| *owner != 0).collect()
     }
 
-    /// Returns the two maps of keys, so that they can be freed leaf by leaf, over several turns of the engine.
+    /// Returns the two maps of keys, so that they can be freed leaf by leaf, over several turns of
+    /// the engine.
     pub(super) fn into_maps_to_free(self) -> ExpiriesToFree {
-        ExpiriesToFree { keys: Emptied::new(self.keys), keys_by_lease: Emptied::new(self.keys_by_lease) }
+        ExpiriesToFree {
+            keys: Emptied::new(self.keys),
+            keys_by_lease: Emptied::new(self.keys_by_lease),
+        }
     }
 }
 
@@ -456,8 +474,8 @@ impl ExpiriesLoader {
         ExpiriesLoader { expiries, keys: TimedAscending::default() }
     }
 
-    /// Adds the expiry of the next key. Returns `false` if the key is out of order, or its lease does not
-    /// exist or is full.
+    /// Adds the expiry of the next key. Returns `false` if the key is out of order, or its lease
+    /// does not exist or is full.
     #[must_use]
     pub(super) fn push(&mut self, key: &[u8], expiry: KeyExpiry) -> bool {
         let has_room = match expiry {
@@ -471,8 +489,8 @@ impl ExpiriesLoader {
         is_added
     }
 
-    /// Works like [`push`](Self::push), but only counts the key for the hash. Returns the time at which it expires, or `None` if
-    /// its lease does not exist or is full.
+    /// Works like [`push`](Self::push), but only counts the key for the hash. Returns the time at
+    /// which it expires, or `None` if its lease does not exist or is full.
     pub(super) fn skim(&mut self, key: &[u8], expiry: KeyExpiry) -> Option<u64> {
         let expiries = &mut self.expiries;
         expiries.hash = expiries.hash.wrapping_add(key_hash(key, expiry));
@@ -520,7 +538,8 @@ fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
         *chunk = field.to_le_bytes();
     }
     // A lease without an owner must hash as in the releases that had no owners.
-    let owner = if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };
+    let owner =
+        if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };
     xxh3_128(&bytes).wrapping_add(owner)
 }
 

@@ -6,8 +6,8 @@ use super::map::Map;
 use super::{Expiries, is_lock_key};
 use crate::types::{Action, Expiry, Op, Operations, state_bytes};
 
-/// An upper bound of the bytes that a write adds to a given state. Its deletions do not count: another write
-/// may delete the same keys first.
+/// An upper bound of the bytes that a write adds to a given state. Its deletions do not count:
+/// another write may delete the same keys first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Growth {
     /// The bytes of new keys and longer values.
@@ -21,7 +21,9 @@ pub(crate) struct Growth {
 impl Growth {
     pub(super) fn of_op(op: &Op, map: &Map, expiries: &Expiries) -> Growth {
         let (value, expiry) = match &op.action {
-            Action::Set(value, expiry) | Action::Append(value, expiry) => (Some(value.len()), *expiry),
+            Action::Set(value, expiry) | Action::Append(value, expiry) => {
+                (Some(value.len()), *expiry)
+            }
             Action::Patch(patch, expiry) => (Some(patch.value_len()), *expiry),
             Action::Add { .. } => (Some(0), Expiry::Keep),
             Action::Expire(expiry) => (None, *expiry),
@@ -35,8 +37,8 @@ impl Growth {
         };
         let pair = |value| state_bytes::of_pair(op.key.len(), value);
         let present = map.find(&op.key).map_or(0, |found| pair(found.value.len()));
-        let begins_to_expire =
-            matches!(expiry, Expiry::After(_) | Expiry::Lease(_)) && expiries.get(&op.key).is_none();
+        let begins_to_expire = matches!(expiry, Expiry::After(_) | Expiry::Lease(_))
+            && expiries.get(&op.key).is_none();
         let pairs = value.map_or(0, |value| pair(value).saturating_sub(present));
         let expiries = if begins_to_expire { state_bytes::of_expiry(op.key.len()) } else { 0 };
         let is_lock = matches!(expiry, Expiry::Lease(_)) && is_lock_key(&op.key);
@@ -55,11 +57,14 @@ impl Growth {
 /// Returns `true` if a batch frees at least as much of a state as it adds.
 pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expiries) -> bool {
     // The length of the value of a key, and whether the key expires.
-    let present = |key: &[u8]| map.find(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
+    let present =
+        |key: &[u8]| map.find(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
     let mut keys = BTreeMap::new();
     for op in operations.iter_at(u64::MAX) {
-        // In an independent batch, the operation that frees memory could be left out while the others take effect.
-        let may_fail = || op.condition.is_some() || op.action.is_check() || op.named_lease().is_some();
+        // In an independent batch, the operation that frees memory could be left out while the
+        // others take effect.
+        let may_fail =
+            || op.condition.is_some() || op.action.is_check() || op.named_lease().is_some();
         if operations.independent && may_fail() {
             return false;
         }
@@ -77,12 +82,15 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
             Action::Add { .. } => key.or(Some((0, false))),
             Action::Expire(expiry) => key.map(|(len, _)| (len, expires(expiry))),
             Action::Delete => None,
-            Action::Check | Action::CheckNone | Action::CheckCount { .. } | Action::Lease(_) => *key,
+            Action::Check | Action::CheckNone | Action::CheckCount { .. } | Action::Lease(_) => {
+                *key
+            }
         };
     }
     let bytes = |key: &[u8], state: Option<(usize, bool)>| {
         state.map_or(0, |(len, expires)| {
-            state_bytes::of_pair(key.len(), len) + usize::from(expires) * state_bytes::of_expiry(key.len())
+            state_bytes::of_pair(key.len(), len)
+                + usize::from(expires) * state_bytes::of_expiry(key.len())
         })
     };
     let after: usize = keys.iter().map(|(key, state)| bytes(key, *state)).sum();

@@ -1,7 +1,8 @@
 //! The latest updates, for watches.
 //!
-//! A write of a few bytes can replace a large value, and the history holds each of its versions. So that such *overwrites* do not push
-//! out everything else, they give up their values first once they take most of the room. Only watches of their keys then have a gap.
+//! A write of a few bytes can replace a large value, and the history holds each of its versions. So
+//! that such *overwrites* do not push out everything else, they give up their values first once
+//! they take most of the room. Only watches of their keys then have a gap.
 
 mod packed;
 
@@ -27,8 +28,8 @@ pub(crate) struct History {
     updates: VecDeque<Kept>,
     /// The keys and values of the small updates.
     chunks: Chunks,
-    /// The previous value of the next update. `Machine::apply_with` fills it, and [`History::push`] empties
-    /// it.
+    /// The previous value of the next update. `Machine::apply_with` fills it, and [`History::push`]
+    /// empties it.
     pub(crate) previous: PreviousValue,
     /// Every update after this revision is here, at least with its key.
     complete_after: u64,
@@ -49,7 +50,8 @@ pub(crate) struct History {
 enum Kept {
     Small(Packed),
     Large(Box<Update>),
-    /// An update that replaces a large value, or changes when it expires. The number is the memory that it counts for.
+    /// An update that replaces a large value, or changes when it expires. The number is the memory
+    /// that it counts for.
     Overwrite(Box<(Update, usize)>),
     /// The revision and the key of an overwrite that has given up its values.
     Lost(Box<(u64, Bytes)>),
@@ -99,8 +101,8 @@ impl History {
         self.applied = index;
     }
 
-    /// Adds an update of the current entry, and removes the oldest updates if all take too much memory. The
-    /// updates of the last entry stay until [`History::drop_oversized`].
+    /// Adds an update of the current entry, and removes the oldest updates if all take too much
+    /// memory. The updates of the last entry stay until [`History::drop_oversized`].
     pub(crate) fn push(&mut self, mut update: Update) {
         let previous = update.previous.as_ref().map(|previous| self.previous.of(previous));
         let kept = match self.chunks.pack(&update, previous) {
@@ -121,20 +123,25 @@ impl History {
     /// Returns the form in which an update is kept that is too large to be packed.
     fn keep_unpacked(&mut self, update: Update) -> Kept {
         let is_large = |previous: &&Versioned| previous.value.len() >= self.max_bytes / MIN_VALUES;
-        let Some(previous) = update.previous.as_ref().filter(is_large).filter(|_| update.value.is_some())
+        let Some(previous) =
+            update.previous.as_ref().filter(is_large).filter(|_| update.value.is_some())
         else {
             return Kept::Large(Box::new(update));
         };
         self.take_over(&update.key, previous);
-        let bytes = size(&update) - if holds(&update, &previous.value) { previous.value.len() } else { 0 };
+        let bytes =
+            size(&update) - if holds(&update, &previous.value) { previous.value.len() } else { 0 };
         self.overwrite_bytes += bytes;
         Kept::Overwrite(Box::new((update, bytes)))
     }
 
-    /// Stops counting a value for the overwrite that has set it. The overwrite that replaces it holds the same memory, and stays longer.
+    /// Stops counting a value for the overwrite that has set it. The overwrite that replaces it
+    /// holds the same memory, and stays longer.
     fn take_over(&mut self, key: &[u8], previous: &Versioned) {
         let first = self.updates.partition_point(|kept| kept.revision() < previous.revision);
-        for kept in self.updates.range_mut(first..).take_while(|kept| kept.revision() == previous.revision) {
+        for kept in
+            self.updates.range_mut(first..).take_while(|kept| kept.revision() == previous.revision)
+        {
             if let Kept::Overwrite(overwrite) = kept
                 && overwrite.0.key == key
                 && holds(&overwrite.0, &previous.value)
@@ -147,10 +154,13 @@ impl History {
         }
     }
 
-    /// Takes the values from the oldest overwrites before a revision, until all updates fit or the others have a quarter of the room.
+    /// Takes the values from the oldest overwrites before a revision, until all updates fit or the
+    /// others have a quarter of the room.
     fn drop_overwritten_values(&mut self, room: usize, last: Option<u64>) {
         for kept in self.updates.range_mut(self.first_overwrite..) {
-            if self.bytes <= room || self.overwrite_bytes <= room - room / 4 || Some(kept.revision()) == last
+            if self.bytes <= room
+                || self.overwrite_bytes <= room - room / 4
+                || Some(kept.revision()) == last
             {
                 return;
             }
@@ -166,7 +176,8 @@ impl History {
         }
     }
 
-    /// Removes the oldest updates, some more than necessary: it is cheaper to do that for many at once.
+    /// Removes the oldest updates, some more than necessary: it is cheaper to do that for many at
+    /// once.
     #[inline(never)]
     fn trim(&mut self) {
         let kept = self.max_bytes - self.max_bytes / 64;
@@ -198,8 +209,8 @@ impl History {
         self.first_overwrite = self.first_overwrite.saturating_sub(count);
     }
 
-    /// Removes the updates of the last entry if they alone take more than the limit, and more than `allowed`. One entry can delete
-    /// thousands of large values.
+    /// Removes the updates of the last entry if they alone take more than the limit, and more than
+    /// `allowed`. One entry can delete thousands of large values.
     pub(crate) fn drop_oversized(&mut self, allowed: usize) {
         if self.bytes > self.max_bytes.max(allowed) {
             self.complete_after = self.updates.back().map_or(self.complete_after, Kept::revision);
@@ -214,8 +225,8 @@ impl History {
         (self.bytes, self.overwrite_bytes, self.first_overwrite) = (0, 0, 0);
     }
 
-    /// Records that the state is at this index. If it did not get there entry by entry, but by a snapshot for
-    /// example, the earlier updates are unknown.
+    /// Records that the state is at this index. If it did not get there entry by entry, but by a
+    /// snapshot for example, the earlier updates are unknown.
     pub(crate) fn follow(&mut self, applied: Index) {
         if self.applied == applied {
             return;
@@ -252,8 +263,8 @@ impl History {
         }
     }
 
-    /// Returns the revision and the key of each update after a revision, with a function that reads the whole update. It returns
-    /// `None` if the update has given up its values.
+    /// Returns the revision and the key of each update after a revision, with a function that reads
+    /// the whole update. It returns `None` if the update has given up its values.
     pub(crate) fn updates_after(
         &self,
         revision: u64,
@@ -270,7 +281,8 @@ impl History {
     }
 }
 
-/// Returns `true` if the new value of an update is the same memory as a value. Equal bytes need not be: a node moves its values at times.
+/// Returns `true` if the new value of an update is the same memory as a value. Equal bytes need not
+/// be: a node moves its values at times.
 fn holds(update: &Update, value: &[u8]) -> bool {
     update.value.as_ref().is_some_and(|own| core::ptr::eq(&own[..], value))
 }
@@ -278,7 +290,10 @@ fn holds(update: &Update, value: &[u8]) -> bool {
 /// Returns the memory of an update.
 pub(crate) fn size(update: &Update) -> usize {
     let previous = update.previous.as_ref().map_or(0, |previous| previous.value.len());
-    OVERHEAD_BYTES + update.key.len() + update.value.as_ref().map_or(0, |value| value.len()) + previous
+    OVERHEAD_BYTES
+        + update.key.len()
+        + update.value.as_ref().map_or(0, |value| value.len())
+        + previous
 }
 
 #[cfg(test)]
@@ -287,7 +302,8 @@ mod tests {
     use crate::types::Cause;
 
     fn push(history: &mut History, key: &'static str, revision: u64, size: usize) {
-        let update = Update::new(key.into(), Some(alloc::vec![0; size].into()), revision, None, Cause::Set);
+        let update =
+            Update::new(key.into(), Some(alloc::vec![0; size].into()), revision, None, Cause::Set);
         history.begin_entry(Index(revision));
         history.push(update);
     }
@@ -309,11 +325,14 @@ mod tests {
         assert!(history.reaches_back_to(5), "entries without an update are no gap");
         history.follow(Index(9));
         assert!(
-            history.reaches_back_to(9) && !history.reaches_back_to(8) && history.after(0).next().is_none()
+            history.reaches_back_to(9)
+                && !history.reaches_back_to(8)
+                && history.after(0).next().is_none()
         );
     }
 
-    /// Overwrites the key `large` at each of the revisions. Returns the memory of the distinct values that the history holds then.
+    /// Overwrites the key `large` at each of the revisions. Returns the memory of the distinct
+    /// values that the history holds then.
     fn overwrite(
         history: &mut History,
         revisions: core::ops::Range<u64>,
@@ -324,12 +343,18 @@ mod tests {
             let [value, new] = next(&live);
             let previous = Some(Versioned { value, revision: revision - 1 });
             history.begin_entry(Index(revision));
-            history.push(Update::new("large".into(), Some(new.clone()), revision, previous, Cause::Set));
+            history.push(Update::new(
+                "large".into(),
+                Some(new.clone()),
+                revision,
+                previous,
+                Cause::Set,
+            ));
             live = new;
         }
         let updates = history.updates_after(0).filter_map(|(.., read)| read());
-        let values =
-            updates.flat_map(|update| update.value.into_iter().chain(update.previous.map(|it| it.value)));
+        let values = updates
+            .flat_map(|update| update.value.into_iter().chain(update.previous.map(|it| it.value)));
         let distinct: alloc::collections::BTreeMap<_, _> =
             values.map(|value| (value.as_ptr(), (value.len(), value))).collect();
         distinct.values().map(|(len, _)| len).sum()
@@ -348,7 +373,11 @@ mod tests {
             let mut history = History::new(LIMIT);
             push(&mut history, "small", 1, 10);
             let held = overwrite(&mut history, 2..102, next);
-            assert!(held <= history.bytes() && history.bytes() <= LIMIT, "{held} of {}", history.bytes());
+            assert!(
+                held <= history.bytes() && history.bytes() <= LIMIT,
+                "{held} of {}",
+                history.bytes()
+            );
             assert!(history.reaches_back_to(0));
             let are_whole: alloc::vec::Vec<bool> =
                 history.updates_after(0).map(|(.., read)| read().is_some()).collect();
@@ -361,7 +390,9 @@ mod tests {
     fn old_updates_of_other_keys_take_only_a_quarter_from_overwrites() {
         let mut history = History::new(1_000_000);
         (1..1000).for_each(|revision| push(&mut history, "small", revision, 800));
-        let held = overwrite(&mut history, 1000..1100, |live| [live.clone(), Bytes::copy_from_slice(live)]);
+        let held = overwrite(&mut history, 1000..1100, |live| {
+            [live.clone(), Bytes::copy_from_slice(live)]
+        });
         assert!(held > 900_000 && history.bytes() <= 1_000_000 && !history.reaches_back_to(600));
         assert_eq!(history.updates_after(1000).filter_map(|(.., read)| read()).count(), 6);
         (1100..3000).for_each(|revision| push(&mut history, "small", revision, 800));
@@ -383,7 +414,9 @@ mod tests {
         assert_eq!(history.after(1).count(), 3, "watches that wait get all of them");
         history.drop_oversized(20_000);
         assert!(
-            history.after(0).next().is_none() && history.reaches_back_to(2) && !history.reaches_back_to(1)
+            history.after(0).next().is_none()
+                && history.reaches_back_to(2)
+                && !history.reaches_back_to(1)
         );
     }
 }

@@ -1,16 +1,19 @@
-//! The journal: a record of the operations that this node has applied, in the order of the log. The node's Redis server turns them
-//! into Pub/Sub messages and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only
-//! reader.
+//! The journal: a record of the operations that this node has applied, in the order of the log. The
+//! node's Redis server turns them into Pub/Sub messages and keyspace events. A node keeps a journal
+//! only while Redis clients subscribe, and that server is its only reader.
 //!
 //! A *step* is the record of one operation. There are two kinds of keys:
 //!
-//! - A key with a given prefix holds a *message*, which is how `PUBLISH` travels through the log. Its step has the whole value.
-//! - The step of any *other key* has only the first bytes of the value. If the reader falls behind, these steps are dropped first,
-//!   so that bulk writes do not push messages out.
+//! - A key with a given prefix holds a *message*, which is how `PUBLISH` travels through the log.
+//!   Its step has the whole value.
+//! - The step of any *other key* has only the first bytes of the value. If the reader falls behind,
+//!   these steps are dropped first, so that bulk writes do not push messages out.
 //!
-//! This file holds the steps within a limit of memory. Which steps a batch of operations adds is decided in `journal/batches.rs`.
+//! This file holds the steps within a limit of memory. Which steps a batch of operations adds is
+//! decided in `journal/batches.rs`.
 //!
-//! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
+//! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat
+//! all keys alike.
 
 mod batches;
 
@@ -21,7 +24,8 @@ use bytes::Bytes;
 use super::Applied;
 use crate::types::{Cause, Index, Operations, Update, compact};
 
-/// How much of a value is kept for keys other than messages. The Redis server reads the type of the value from these bytes.
+/// How much of a value is kept for keys other than messages. The Redis server reads the type of the
+/// value from these bytes.
 const VALUE_PREFIX_BYTES: usize = 16;
 
 /// Which steps a reader wants.
@@ -40,8 +44,8 @@ pub struct Step {
     pub revision: u64,
     /// The key of the operation.
     pub key: Bytes,
-    /// The whole value of a message, or the first bytes of another value, if the operation sets one. Otherwise it is empty, also
-    /// for a patch of a value.
+    /// The whole value of a message, or the first bytes of another value, if the operation sets
+    /// one. Otherwise it is empty, also for a patch of a value.
     pub value: Bytes,
     /// What the operation has done.
     pub kind: StepKind,
@@ -50,10 +54,11 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// Metadata at the start of a batch. Its key says which Redis command has caused each of the following steps, such as
-    /// "the second one is an `APPEND`".
+    /// Metadata at the start of a batch. Its key says which Redis command has caused each of the
+    /// following steps, such as "the second one is an `APPEND`".
     Note,
-    /// The operation changed nothing. It gets a step only after a `Note`, so that "the second one" stays the second.
+    /// The operation changed nothing. It gets a step only after a `Note`, so that "the second one"
+    /// stays the second.
     Nothing,
     /// The key was set.
     Set {
@@ -115,7 +120,8 @@ impl Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, last_index }
     }
 
-    /// Marks the skipped steps as lost, if the state has jumped to this index by a snapshot or a reset.
+    /// Marks the skipped steps as lost, if the state has jumped to this index by a snapshot or a
+    /// reset.
     pub(crate) fn mark_gap_up_to(&mut self, index: Index) {
         if self.last_index != index {
             // A reset moves the index back.
@@ -127,7 +133,12 @@ impl Journal {
     }
 
     /// Adds the steps of an entry that was just applied. `operations` are those of its batch.
-    pub(crate) fn record(&mut self, index: Index, operations: Option<&Operations>, outcome: &Applied) {
+    pub(crate) fn record(
+        &mut self,
+        index: Index,
+        operations: Option<&Operations>,
+        outcome: &Applied,
+    ) {
         self.mark_gap_up_to(Index(index.0 - 1));
         self.last_index = index;
         match (outcome, operations) {
@@ -152,7 +163,8 @@ impl Journal {
         let kind = match update.cause {
             Cause::Deleted => StepKind::Deleted,
             Cause::Expired => StepKind::Expired,
-            // Of these three, only `Set` can occur. `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
+            // Of these three, only `Set` can occur. `Added`, `Expiry` and times to live occur only
+            // in batches, whose steps `record_batch` makes.
             Cause::Set | Cause::Added | Cause::Expiry => StepKind::Set { expires: false },
         };
         self.push(&update.key, update.value.as_deref().unwrap_or_default(), kind);
@@ -163,7 +175,8 @@ impl Journal {
         if !is_message && !self.scope.other_keys {
             return;
         }
-        let kept_value = if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] };
+        let kept_value =
+            if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] };
         // Copy, because a slice would keep the buffer of the whole batch alive.
         let mut key_and_value = compact(&[key, kept_value]);
         let value = key_and_value.split_off(key.len());
@@ -213,7 +226,12 @@ mod tests {
     fn apply((machine, journal): &mut (Machine, Journal), batch: impl Into<Batch>) {
         let (index, operations) =
             (machine.applied().next(), batch.into().into_operations().expect("a batch"));
-        let write = Write { session: 2, seq: index.0, floor: 1, content: Content::Batch(operations.clone()) };
+        let write = Write {
+            session: 2,
+            seq: index.0,
+            floor: 1,
+            content: Content::Batch(operations.clone()),
+        };
         journal.record(index, Some(&operations), &machine.apply(index, Payload::Write(write)));
     }
 
@@ -259,7 +277,12 @@ mod tests {
         apply(&mut both, alloc::vec![Op::set("k", "x".repeat(1000)); 200]);
         let page = both.1.take().expect("a page");
         assert_eq!(
-            (page.steps.len(), page.steps[0].value.len(), page.messages_lost_up_to, page.others_lost_up_to),
+            (
+                page.steps.len(),
+                page.steps[0].value.len(),
+                page.messages_lost_up_to,
+                page.others_lost_up_to
+            ),
             (1, 1000, 0, 4)
         );
         both.1.mark_gap_up_to(Index(9));

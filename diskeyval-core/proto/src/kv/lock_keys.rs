@@ -11,6 +11,10 @@ pub(super) fn bytes_of(key: &[u8], value_len: usize) -> usize {
 
 /// Returns what all keys of a map take of the reserve for locks.
 pub(super) fn bytes_in(map: &Map) -> usize {
-    let queues = map.with_prefix(PREFIX).map(|pair| (pair.key().to_bytes(), pair.found().value.len()));
-    queues.filter(|(key, _)| is_lock_key(key)).map(|(key, value_len)| bytes_of(&key, value_len)).sum()
+    let queues =
+        map.with_prefix(PREFIX).map(|pair| (pair.key().to_bytes(), pair.found().value.len()));
+    queues
+        .filter(|(key, _)| is_lock_key(key))
+        .map(|(key, value_len)| bytes_of(&key, value_len))
+        .sum()
 }

@@ -19,9 +19,9 @@ use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Cause, ClusterId, Command, Content, Expect, Found, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
-    PREFETCH_BATCH, Payload, Position, PreviousEnd, SessionId, Update, Versioned, Write, WriteResult,
-    compact, state_bytes,
+    Cause, ClusterId, Command, Content, Expect, Found, Index, LeaseId, Level, Membership, Op,
+    Outcome, Owner, PREFETCH_BATCH, Payload, Position, PreviousEnd, SessionId, Update, Versioned,
+    Write, WriteResult, compact, state_bytes,
 };
 
 /// States are compared at every multiple of this index.
@@ -44,9 +44,11 @@ pub(crate) struct Machine {
     lock_bytes: usize,
     /// The number of pairs that are too large to be packed.
     large_pairs: usize,
-    /// The bytes that changes have replaced in this process, besides the leaves of `map`. Not replicated.
+    /// The bytes that changes have replaced in this process, besides the leaves of `map`. Not
+    /// replicated.
     replaced: u64,
-    /// The bytes of all keys and values that changes have written, replaced or deleted in this process.
+    /// The bytes of all keys and values that changes have written, replaced or deleted in this
+    /// process.
     touched: u64,
     /// When keys and leases expire. Shared, so that a view is small.
     expiries: Arc<Expiries>,
@@ -123,9 +125,14 @@ impl Machine {
         applied
     }
 
-    /// Works like [`apply`](Self::apply), but may leave the previous value of an [`Applied::Write`] in
-    /// `buffer`, which must be empty.
-    pub(crate) fn apply_with(&mut self, at: Index, payload: Payload, buffer: &mut PreviousValue) -> Applied {
+    /// Works like [`apply`](Self::apply), but may leave the previous value of an [`Applied::Write`]
+    /// in `buffer`, which must be empty.
+    pub(crate) fn apply_with(
+        &mut self,
+        at: Index,
+        payload: Payload,
+        buffer: &mut PreviousValue,
+    ) -> Applied {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
         if payload.level() > self.level {
@@ -150,8 +157,9 @@ impl Machine {
                 Applied::Members
             }
             Payload::OpenSession(owner) => {
-                let is_admitted =
-                    self.members().is_some_and(|members| members.admits(&owner.node, owner.incarnation));
+                let is_admitted = self
+                    .members()
+                    .is_some_and(|members| members.admits(&owner.node, owner.incarnation));
                 let id = is_admitted.then(|| self.sessions.open(at.0, owner.clone()));
                 Applied::Session { owner, id }
             }
@@ -164,11 +172,9 @@ impl Machine {
                 let mut updates = Vec::with_capacity(due.len());
                 for keys in due.chunks(PREFETCH_BATCH) {
                     self.map.prefetch(keys.iter().map(|key| &key[..]));
-                    updates.extend(
-                        keys.iter().filter_map(|key| {
-                            self.remove(key.clone(), at.0, Cause::Expired, PreviousEnd::PAST)
-                        }),
-                    );
+                    updates.extend(keys.iter().filter_map(|key| {
+                        self.remove(key.clone(), at.0, Cause::Expired, PreviousEnd::PAST)
+                    }));
                 }
                 for update in &updates {
                     self.deletions.push(at.0, &update.key);
@@ -191,8 +197,8 @@ impl Machine {
         }
     }
 
-    /// Loads the keys of the next entries into the CPU cache ([`Map::prefetch`]). Returns the maximum number
-    /// of entries that one call covers.
+    /// Loads the keys of the next entries into the CPU cache ([`Map::prefetch`]). Returns the
+    /// maximum number of entries that one call covers.
     pub(crate) fn prefetch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
         self.map.prefetch(payloads.take(PREFETCH_BATCH).filter_map(only_key));
         PREFETCH_BATCH
@@ -391,7 +397,8 @@ impl Machine {
         self.pair_bytes + self.expiries.bytes()
     }
 
-    /// Estimates the memory that the keys really take. The quota counts packed pairs as if they were loose.
+    /// Estimates the memory that the keys really take. The quota counts packed pairs as if they
+    /// were loose.
     pub(crate) fn memory_bytes(&self) -> usize {
         let packed = self.keys() - self.large_pairs + self.expiries.len();
         self.bytes() - packed * state_bytes::SAVED_BY_PACKING
@@ -434,7 +441,8 @@ impl Machine {
         Usage { bytes: self.bytes(), replaced: self.replaced(), ..Usage::default() }
     }
 
-    /// Returns the memory that changes have replaced in this process. A view keeps no more alive than was added since it was taken.
+    /// Returns the memory that changes have replaced in this process. A view keeps no more alive
+    /// than was added since it was taken.
     fn replaced(&self) -> u64 {
         self.replaced + self.map.max_copied_bytes()
     }
@@ -446,7 +454,11 @@ impl Machine {
 
     /// Replaces the whole state by the state of a snapshot. Returns the previous state.
     pub(crate) fn replace_by(&mut self, next: Machine) -> Machine {
-        let next = Machine { replaced: self.replaced() + self.bytes() as u64, touched: self.touched, ..next };
+        let next = Machine {
+            replaced: self.replaced() + self.bytes() as u64,
+            touched: self.touched,
+            ..next
+        };
         core::mem::replace(self, next)
     }
 
@@ -460,7 +472,8 @@ impl Machine {
         self.expiries.owner(session).is_none() || self.clients.floor_of(session) >= seq
     }
 
-    /// Returns the bytes of the results that are kept for all clients. The time grows with the number of sessions.
+    /// Returns the bytes of the results that are kept for all clients. The time grows with the
+    /// number of sessions.
     pub(crate) fn client_result_bytes(&self) -> usize {
         self.clients.bytes()
     }
@@ -470,7 +483,8 @@ impl Machine {
         self.cluster
     }
 
-    /// Returns the members as of the last applied entry. Consensus uses the latest ones in the log instead.
+    /// Returns the members as of the last applied entry. Consensus uses the latest ones in the log
+    /// instead.
     pub(crate) fn members(&self) -> Option<&Membership> {
         self.members.as_ref().map(|known| &known.members)
     }
@@ -573,8 +587,10 @@ impl Machine {
 
     /// Returns the hash of the whole state.
     pub(crate) fn hash(&self) -> u128 {
-        let mut sum =
-            self.map_hash.wrapping_add(self.sessions.hash()).wrapping_add(u128::from(self.applied.0));
+        let mut sum = self
+            .map_hash
+            .wrapping_add(self.sessions.hash())
+            .wrapping_add(u128::from(self.applied.0));
         sum = sum.wrapping_add(self.expiries.hash()).wrapping_add(self.clients.hash());
         sum = sum.wrapping_add(self.cluster.map_or(0, |cluster| cluster.0));
         sum.wrapping_add(self.members.as_ref().map_or(0, |members| members.hash))
@@ -613,8 +629,8 @@ fn decision(verdict: Verdict, execute: impl FnOnce() -> WriteResult) -> Decision
     }
 }
 
-/// Copies a key and its value into one new allocation. As slices of their log entry, they would keep the
-/// whole entry alive, with an expected value or other operations.
+/// Copies a key and its value into one new allocation. As slices of their log entry, they would
+/// keep the whole entry alive, with an expected value or other operations.
 fn copy_pair(key: &[u8], value: &[u8]) -> (Bytes, Bytes) {
     let mut key = compact(&[key, value]);
     let value = key.split_off(key.len() - value.len());
@@ -648,8 +664,11 @@ pub(super) mod tests {
     pub(in crate::kv) fn founded() -> Machine {
         let id = NodeId::new("n1").expect("a good name");
         let mut machine = Machine::default();
-        let members =
-            Membership::of(alloc::vec![Seat { id: id.clone(), bound: Some(Incarnation(1)), address: None }]);
+        let members = Membership::of(alloc::vec![Seat {
+            id: id.clone(),
+            bound: Some(Incarnation(1)),
+            address: None
+        }]);
         let genesis = Genesis { cluster: ClusterId(9), storage: StorageKind::Memory, members };
         assert_eq!(machine.apply(Index(1), Payload::Genesis(genesis)), Applied::Members);
         let owner = Owner { node: id, incarnation: Incarnation(1), boot: 1 };
@@ -674,7 +693,8 @@ pub(super) mod tests {
     #[test]
     fn each_command_has_its_effect() {
         let mut machine = founded();
-        let swap = |expect, value| Command::CompareAndSet { key: bytes("k"), expect, value: bytes(value) };
+        let swap =
+            |expect, value| Command::CompareAndSet { key: bytes("k"), expect, value: bytes(value) };
         let mut step = |seq, command| match run(&mut machine, seq, command) {
             (Decision::First(WriteResult::Command(outcome)), updates) => {
                 (outcome, updates.into_iter().next().map(|update| update.value))
@@ -689,7 +709,10 @@ pub(super) mod tests {
             step(2, swap(Expect::Absent, "a")),
             (Outcome::Swapped { revision: 4 }, Some(Some(bytes("a"))))
         );
-        assert_eq!(step(3, swap(Expect::Absent, "b")), (Outcome::Mismatch { revision: 5, actual: 4 }, None));
+        assert_eq!(
+            step(3, swap(Expect::Absent, "b")),
+            (Outcome::Mismatch { revision: 5, actual: 4 }, None)
+        );
         assert_eq!(
             step(4, swap(Expect::Revision(4), "b")),
             (Outcome::Swapped { revision: 6 }, Some(Some(bytes("b"))))
@@ -725,10 +748,13 @@ pub(super) mod tests {
             expect: Expect::Value(bytes("long")),
             value: bytes("new"),
         };
-        let entry =
-            Entry::new(Term(1), Payload::Write(Write { session: 2, seq: 2, floor: 1, content: swap.into() }));
+        let entry = Entry::new(
+            Term(1),
+            Payload::Write(Write { session: 2, seq: 2, floor: 1, content: swap.into() }),
+        );
         let applied = machine.apply(machine.applied().next(), entry.payload);
-        let Applied::Write { update: Some(Update { key, value: Some(value), .. }), .. } = applied else {
+        let Applied::Write { update: Some(Update { key, value: Some(value), .. }), .. } = applied
+        else {
             panic!("{applied:?}")
         };
         for part in [key, value] {
@@ -753,7 +779,11 @@ pub(super) mod tests {
     fn packing_lowers_the_memory_and_not_the_count() {
         let mut machine = founded();
         let mut set = |seq, len| {
-            run(&mut machine, seq, Command::Set { key: bytes("k"), value: alloc::vec![0; len].into() });
+            run(
+                &mut machine,
+                seq,
+                Command::Set { key: bytes("k"), value: alloc::vec![0; len].into() },
+            );
             (machine.bytes(), machine.memory_bytes())
         };
         assert_eq!([set(1, 254), set(2, 255), set(3, 254)], [(455, 279), (456, 456), (455, 279)]);
@@ -773,8 +803,11 @@ pub(super) mod tests {
     #[test]
     fn only_an_admitted_incarnation_opens_a_session() {
         let mut machine = founded();
-        let stranger =
-            Owner { node: NodeId::new("n1").expect("a good name"), incarnation: Incarnation(2), boot: 1 };
+        let stranger = Owner {
+            node: NodeId::new("n1").expect("a good name"),
+            incarnation: Incarnation(2),
+            boot: 1,
+        };
         let refused = machine.apply(Index(3), Payload::OpenSession(stranger.clone()));
         assert_eq!(refused, Applied::Session { owner: stranger, id: None });
     }

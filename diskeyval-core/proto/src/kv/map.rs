@@ -1,8 +1,8 @@
 //! The ordered map that holds all keys: a B+tree whose nodes are shared until they are changed.
 //!
-//! A clone copies one pointer. A change copies the nodes on the way from the root to its leaf, and only those
-//! that a clone still holds, so a clone never sees it. That is what makes snapshots and views free to take
-//! while writes go on.
+//! A clone copies one pointer. A change copies the nodes on the way from the root to its leaf, and
+//! only those that a clone still holds, so a clone never sees it. That is what makes snapshots and
+//! views free to take while writes go on.
 //!
 //! The caller decides whether a new pair is packed into its leaf, or loose ([`Slot`]).
 
@@ -31,15 +31,15 @@ pub(crate) use leaf::{Pair, Slot, is_small};
 use node::{Kind, Node, Split};
 pub(crate) use range::Range;
 
-/// The number of pairs at which a leaf is split. The first write to a leaf after a clone copies the whole
-/// leaf, and an insertion moves half of it. Wider leaves would take a little less memory.
+/// The number of pairs at which a leaf is split. The first write to a leaf after a clone copies the
+/// whole leaf, and an insertion moves half of it. Wider leaves would take a little less memory.
 pub(crate) const LEAF_WIDTH: usize = 24;
-/// The maximum number of children of an inner node. With 64, maps of 100,000 and of 10 million keys would be
-/// one level deeper.
+/// The maximum number of children of an inner node. With 64, maps of 100,000 and of 10 million keys
+/// would be one level deeper.
 const INNER_WIDTH: usize = 128;
 
-/// A map whose values have times. Its inner nodes are narrower, because finding the earliest time reads all
-/// children of each node on the path.
+/// A map whose values have times. Its inner nodes are narrower, because finding the earliest time
+/// reads all children of each node on the path.
 pub(crate) type TimedMap<V> = Map<V, LEAF_WIDTH, TIMED_WIDTH>;
 pub(crate) type TimedAscending<V> = Ascending<V, LEAF_WIDTH, TIMED_WIDTH>;
 pub(crate) type TimedEmptied<V> = Emptied<V, LEAF_WIDTH, TIMED_WIDTH>;
@@ -61,7 +61,8 @@ pub(crate) trait Value: Clone {
         None
     }
 
-    /// Loads the part of a loose value that lies in its leaf into the CPU cache. The result means nothing.
+    /// Loads the part of a loose value that lies in its leaf into the CPU cache. The result means
+    /// nothing.
     fn prefetch_inline(&self) -> usize {
         0
     }
@@ -94,15 +95,19 @@ impl<V: Value> Slot<'_, V> {
 /// Invariants, all checked by `check`:
 ///
 /// 1. The keys of a leaf ascend strictly, and so do the separators of an inner node.
-/// 2. An inner node has one separator less than children. All keys below `children[i]` are less than
-///    `separators[i]`, and no key below `children[i + 1]` is.
+/// 2. An inner node has one separator less than children. All keys below `children[i]` are less
+///    than `separators[i]`, and no key below `children[i + 1]` is.
 /// 3. All leaves are equally deep.
-/// 4. A leaf has fewer than `LEAF` pairs, and at least a quarter of `LEAF`. An inner node has at most `INNER`
-///    children, and at least a quarter of `INNER`. The root alone may have fewer, and if it is an inner node it
-///    has at least two.
+/// 4. A leaf has fewer than `LEAF` pairs, and at least a quarter of `LEAF`. An inner node has at
+///    most `INNER` children, and at least a quarter of `INNER`. The root alone may have fewer, and
+///    if it is an inner node it has at least two.
 /// 5. Each node knows the number of pairs below it, and their earliest time.
 #[derive(Clone, Hash)]
-pub(crate) struct Map<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
+pub(crate) struct Map<
+    V = Versioned,
+    const LEAF: usize = LEAF_WIDTH,
+    const INNER: usize = INNER_WIDTH,
+> {
     root: Node<V, LEAF, INNER>,
     /// The sum, over all insertions and removals, of the size of the changed leaf.
     max_copied_bytes: u64,
@@ -125,8 +130,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         self.len() == 0
     }
 
-    /// Returns an upper bound of the bytes of leaves that were copied on write. Each change counts as if a
-    /// clone had shared its leaf, so the result does not depend on clones.
+    /// Returns an upper bound of the bytes of leaves that were copied on write. Each change counts
+    /// as if a clone had shared its leaf, so the result does not depend on clones.
     pub(crate) fn max_copied_bytes(&self) -> u64 {
         self.max_copied_bytes
     }
@@ -201,7 +206,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         self.range(&[], None)
     }
 
-    /// Returns the pairs whose keys are not less than `lower`, and less than `upper` if there is one.
+    /// Returns the pairs whose keys are not less than `lower`, and less than `upper` if there is
+    /// one.
     pub(crate) fn range(&self, lower: &[u8], upper: Option<&[u8]>) -> Range<'_, V, LEAF, INNER> {
         Range::new(&self.root, lower, upper)
     }

@@ -24,8 +24,8 @@ mod view;
 
 pub use crate::types::lock_key::is_lock_key;
 pub use backup::{
-    BYTES_FOLLOW_BACKUP, Backup, BackupPair, BackupPairs, BackupReader, BackupStream, BackupSummary,
-    BackupVerifier, BadBackup,
+    BYTES_FOLLOW_BACKUP, Backup, BackupPair, BackupPairs, BackupReader, BackupStream,
+    BackupSummary, BackupVerifier, BadBackup,
 };
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MAX_EXPIRED_PER_TICK};

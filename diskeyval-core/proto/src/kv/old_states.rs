@@ -1,5 +1,5 @@
-//! Frees states that nobody needs any more, a slice in each turn. Freeing millions of keys at once would take longer than an
-//! election timeout.
+//! Frees states that nobody needs any more, a slice in each turn. Freeing millions of keys at once
+//! would take longer than an election timeout.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -81,8 +81,10 @@ mod tests {
         let mut freed = 0;
         while !old.is_empty() {
             old.free_slice();
-            let before =
-                core::mem::replace(&mut freed, values.iter().filter(|value| value.is_unique()).count());
+            let before = core::mem::replace(
+                &mut freed,
+                values.iter().filter(|value| value.is_unique()).count(),
+            );
             assert!(freed - before <= LEAVES_PER_SLICE * LEAF_WIDTH);
         }
         assert_eq!(freed, values.len());

@@ -1,4 +1,5 @@
-//! Keys with their versioned values in the map: small pairs are packed, with the revision as their number.
+//! Keys with their versioned values in the map: small pairs are packed, with the revision as their
+//! number.
 
 use alloc::vec::Vec;
 
@@ -7,7 +8,8 @@ use bytes::Bytes;
 use super::map::{Key, Map, Pair, Slot, Value, is_small};
 use crate::types::{Found, Update, Versioned, compact};
 
-/// The size of a cache line. Processors load the rest of a long value by themselves, after its first lines.
+/// The size of a cache line. Processors load the rest of a long value by themselves, after its
+/// first lines.
 const CACHE_LINE_BYTES: usize = 64;
 
 impl Value for Versioned {
@@ -38,14 +40,14 @@ impl Map {
         self.get(key).map(Pair::found)
     }
 
-    /// Sets the value of a key, and returns the previous value. A small pair is copied, and a large pair is
-    /// shared.
+    /// Sets the value of a key, and returns the previous value. A small pair is copied, and a large
+    /// pair is shared.
     pub(crate) fn set(&mut self, key: &Bytes, value: &Versioned) -> Option<Versioned> {
         self.insert(key, slot(key, value))
     }
 
-    /// Works like [`set`](Self::set), but copies the bytes of a packed previous value into `buffer`, and
-    /// returns that value empty.
+    /// Works like [`set`](Self::set), but copies the bytes of a packed previous value into
+    /// `buffer`, and returns that value empty.
     #[inline(always)]
     pub(super) fn set_with(
         &mut self,
@@ -69,8 +71,9 @@ fn slot<'a>(key: &'a Bytes, value: &'a Versioned) -> Slot<'a, Versioned> {
     }
 }
 
-/// The packed value that a write of one key has replaced, on its way from the leaf to the history. An allocation for each would cost a
-/// twentieth of a write. While the buffer is not empty, its bytes stand for the empty previous value of that write's update.
+/// The packed value that a write of one key has replaced, on its way from the leaf to the history.
+/// An allocation for each would cost a twentieth of a write. While the buffer is not empty, its
+/// bytes stand for the empty previous value of that write's update.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct PreviousValue(Vec<u8>);
 
@@ -113,7 +116,8 @@ impl<'a, const N: usize> Pair<'a, Versioned, N> {
     }
 }
 
-/// Returns a key and its value in memory that keeps no leaf alive. Copies of both share one allocation.
+/// Returns a key and its value in memory that keeps no leaf alive. Copies of both share one
+/// allocation.
 #[inline]
 pub fn owned(key: Key<'_>, found: Found<'_>) -> (Bytes, Versioned) {
     if found.is_shared() {
@@ -124,7 +128,8 @@ pub fn owned(key: Key<'_>, found: Found<'_>) -> (Bytes, Versioned) {
     (value.split_to(key.len()), Versioned { value, revision: found.revision })
 }
 
-/// Copies of many pairs, in memory that keeps no leaf alive. Packed pairs in a row share one allocation.
+/// Copies of many pairs, in memory that keeps no leaf alive. Packed pairs in a row share one
+/// allocation.
 #[derive(Default)]
 pub(super) struct Copies {
     /// The finished copies.
@@ -146,7 +151,8 @@ impl Copies {
         if found.is_shared() {
             self.end_block();
             let empty = || Versioned { value: Bytes::new(), revision: found.revision };
-            self.pairs.push((key.to_bytes(), if wants_value { found.to_versioned() } else { empty() }));
+            self.pairs
+                .push((key.to_bytes(), if wants_value { found.to_versioned() } else { empty() }));
         } else {
             let [prefix, suffix] = key.parts();
             self.block.extend_from_slice(prefix);

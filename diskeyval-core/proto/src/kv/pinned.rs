@@ -1,4 +1,5 @@
-//! The rule for old states that readers keep in memory: the scans of remote clients, and the long answers of commands.
+//! The rule for old states that readers keep in memory: the scans of remote clients, and the long
+//! answers of commands.
 
 use super::Usage;
 
@@ -11,8 +12,8 @@ pub struct PinnedStates {
     pub bytes: usize,
 }
 
-/// Returns `true` if these states, the oldest first, can keep more than `max_bytes` alive besides the present state. One state alone
-/// is always allowed.
+/// Returns `true` if these states, the oldest first, can keep more than `max_bytes` alive besides
+/// the present state. One state alone is always allowed.
 pub fn pins_too_much(pinned: &[PinnedStates], present: Usage, max_bytes: usize) -> bool {
     // A state shares with the next one whatever was not replaced between them.
     let successors = pinned.iter().skip(1).map(|next| next.oldest).chain([present]);
@@ -28,10 +29,12 @@ mod tests {
 
     use super::*;
 
-    /// Applies the rule to states of 100 bytes, each given by the bytes that were replaced before it.
+    /// Applies the rule to states of 100 bytes, each given by the bytes that were replaced before
+    /// it.
     fn is_too_much(states: &[u64], present: u64, max_bytes: usize) -> bool {
         let usage = |replaced| Usage { bytes: 100, replaced, ..Usage::default() };
-        let pinned = states.iter().map(|replaced| PinnedStates { oldest: usage(*replaced), bytes: 100 });
+        let pinned =
+            states.iter().map(|replaced| PinnedStates { oldest: usage(*replaced), bytes: 100 });
         pins_too_much(&Vec::from_iter(pinned), usage(present), max_bytes)
     }
 

@@ -49,8 +49,8 @@ enum State {
     AtNode(NextPage),
 }
 
-/// The next page of a scan, as the node of a client has numbered it. The number is valid on one connection
-/// only, so it is returned only for that connection.
+/// The next page of a scan, as the node of a client has numbered it. The number is valid on one
+/// connection only, so it is returned only for that connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct NextPage {
     connection: Connection,
@@ -83,7 +83,8 @@ impl Connection {
 }
 
 impl NextPage {
-    /// Returns the number to ask for, or `None` if the node at the other end does not have this page.
+    /// Returns the number to ask for, or `None` if the node at the other end does not have this
+    /// page.
     pub(crate) fn number_on(self, connection: Connection) -> Option<u64> {
         let is_same_connection = self.connection == connection;
         mutate!(is_same_connection, PageOfAnotherConnection => true);
@@ -103,13 +104,14 @@ pub(crate) fn scan_is_over() -> Error {
 pub struct Page {
     /// Revision of the state that the page was read from.
     pub revision: u64,
-    /// Keys with their values, in the order of the scan. With [`Scan::keys_only`] the values are empty.
+    /// Keys with their values, in the order of the scan. With [`Scan::keys_only`] the values are
+    /// empty.
     pub pairs: Vec<(Bytes, Versioned)>,
     /// Number of pairs, or with [`Scan::count_only`] the number of keys in the whole range.
     pub count: u64,
-    /// The scan of the next page, or `None` if this is the last one. It reads the same revision, however much was written
-    /// since, and keeps that state in memory until it is dropped. Of a page that a client has read, the node keeps the state, for
-    /// this client alone.
+    /// The scan of the next page, or `None` if this is the last one. It reads the same revision,
+    /// however much was written since, and keeps that state in memory until it is dropped. Of a
+    /// page that a client has read, the node keeps the state, for this client alone.
     pub next: Option<Scan>,
 }
 
@@ -134,8 +136,8 @@ impl Scan {
         Scan { reversed: true, ..self }
     }
 
-    /// Limits a page to `limit` pairs. A page never has more than 1000 pairs, and ends after 1 MiB of keys
-    /// and values.
+    /// Limits a page to `limit` pairs. A page never has more than 1000 pairs, and ends after 1 MiB
+    /// of keys and values.
     #[must_use]
     pub fn limit(self, limit: usize) -> Scan {
         Scan { limit, has_own_limit: true, ..self }
@@ -158,9 +160,11 @@ impl Scan {
         &self.range
     }
 
-    /// Returns the scan of the next page, which the node of a client keeps, after the page that ends with this key.
+    /// Returns the scan of the next page, which the node of a client keeps, after the page that
+    /// ends with this key.
     pub(crate) fn continued(&self, last: Option<&Bytes>, page: NextPage) -> Scan {
-        let range = last.map_or_else(|| self.range.clone(), |last| self.range.rest(last, self.reversed));
+        let range =
+            last.map_or_else(|| self.range.clone(), |last| self.range.rest(last, self.reversed));
         Scan { range, state: State::AtNode(page), ..self.clone() }
     }
 
@@ -172,7 +176,8 @@ impl Scan {
         }
     }
 
-    /// Returns the state that this scan continues to read, if it is the [`next`](Page::next) of a page that a node has read.
+    /// Returns the state that this scan continues to read, if it is the [`next`](Page::next) of a
+    /// page that a node has read.
     pub fn view(&self) -> Option<&View> {
         match &self.state {
             State::Previous(view) => Some(view),
@@ -183,15 +188,16 @@ impl Scan {
     /// Checks that the state of this scan is here.
     ///
     /// # Errors
-    /// [`Refusal::ByNode`], if it is the [`next`](Page::next) of a page that a client has read. Only that client can continue it.
+    /// [`Refusal::ByNode`], if it is the [`next`](Page::next) of a page that a client has read.
+    /// Only that client can continue it.
     pub fn check(&self) -> Result<(), Error> {
         self.page_at_node().map_or(Ok(()), |_| Err(scan_is_over()))
     }
 }
 
 impl View {
-    /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a page counts
-    /// at most [`MAX_COUNTED`], as many as an engine has time for.
+    /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a
+    /// page counts at most [`MAX_COUNTED`], as many as an engine has time for.
     pub(crate) fn scan_bounded(&self, scan: &Scan) -> Page {
         if !scan.count_only {
             return self.scan(scan);
@@ -199,12 +205,13 @@ impl View {
         let view = scan.view().unwrap_or(self);
         let count = view.count(&scan.range).min(MAX_COUNTED) as u64;
         let rest = view.nth(&scan.range, MAX_COUNTED - 1).map(|last| scan.range.rest(&last, false));
-        let next = rest.map(|range| Scan { range, state: State::Previous(view.clone()), ..scan.clone() });
+        let next =
+            rest.map(|range| Scan { range, state: State::Previous(view.clone()), ..scan.clone() });
         Page { revision: view.revision(), pairs: Vec::new(), count, next }
     }
 
-    /// Returns one page of a scan. A scan that is the [`next`](Page::next) of a page continues with the state of that page,
-    /// not with this one.
+    /// Returns one page of a scan. A scan that is the [`next`](Page::next) of a page continues with
+    /// the state of that page, not with this one.
     pub fn scan(&self, scan: &Scan) -> Page {
         let view = scan.view().unwrap_or(self);
         let mut page = Page { revision: view.revision(), pairs: Vec::new(), count: 0, next: None };
@@ -247,7 +254,8 @@ mod tests {
     fn view(keys: usize, value: usize) -> View {
         let mut map = Map::default();
         for key in 0..keys {
-            let versioned = Versioned { value: alloc::vec![b'v'; value].into(), revision: key as u64 + 1 };
+            let versioned =
+                Versioned { value: alloc::vec![b'v'; value].into(), revision: key as u64 + 1 };
             map.set(&format!("k{key:04}").into(), &versioned);
         }
         View::new(map, (keys as u64).into())
@@ -284,7 +292,8 @@ mod tests {
     fn a_page_has_packed_and_loose_pairs_in_their_order() {
         let mut map = Map::default();
         let pair = |key: usize| {
-            let value = alloc::vec![b'v'; if key.is_multiple_of(50) { 300 } else { key % 200 }].into();
+            let value =
+                alloc::vec![b'v'; if key.is_multiple_of(50) { 300 } else { key % 200 }].into();
             (Bytes::from(format!("k{key:04}")), Versioned { value, revision: key as u64 + 1 })
         };
         let mut expected: Vec<_> = (0..900).map(pair).collect();
@@ -301,7 +310,11 @@ mod tests {
         let view = view(5, 600 << 10);
         assert_eq!(pages(&view, KeyRange::all().into()), [&[0, 1][..], &[2, 3], &[4]]);
         assert_eq!(pages(&view, Scan::from(KeyRange::all()).keys_only()), [[0, 1, 2, 3, 4]]);
-        assert_eq!(pages(&view, Scan::from(KeyRange::all()).limit(0)).len(), 5, "at least one pair");
+        assert_eq!(
+            pages(&view, Scan::from(KeyRange::all()).limit(0)).len(),
+            5,
+            "at least one pair"
+        );
     }
 
     #[test]

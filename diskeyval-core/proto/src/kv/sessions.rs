@@ -1,7 +1,7 @@
 //! Exactly-once writes: records which writes of each node were applied, with their results.
 //!
-//! This is replicated state: only applied entries change it, so it is the same on every node at the same
-//! index. A retry gets the first result, whichever node leads by then.
+//! This is replicated state: only applied entries change it, so it is the same on every node at the
+//! same index. A retry gets the first result, whichever node leads by then.
 //!
 //! 1. An entry opens a session. The id of the session is the index of that entry.
 //! 2. Its writes are numbered ([`Answers`]).
@@ -33,8 +33,8 @@ pub(super) struct Session {
 }
 
 impl Sessions {
-    /// Opens a session at an index, and returns its id. If the same process repeats this, the id stays the
-    /// same. The next process of the node ends the previous session.
+    /// Opens a session at an index, and returns its id. If the same process repeats this, the id
+    /// stays the same. The next process of the node ends the previous session.
     pub(crate) fn open(&mut self, at: SessionId, owner: Owner) -> SessionId {
         let previous = self.open.iter().find(|(_, session)| session.owner.node == owner.node);
         if let Some((&id, session)) = previous {
@@ -54,8 +54,8 @@ impl Sessions {
         self.open.retain(|_, session| is_member(&session.owner.node));
     }
 
-    /// Checks whether a write has been applied before. Its entry declares all numbers below `floor` as ended, so
-    /// their results are dropped.
+    /// Checks whether a write has been applied before. Its entry declares all numbers below `floor`
+    /// as ended, so their results are dropped.
     #[inline(always)]
     pub(crate) fn check_repeat(&mut self, id: SessionId, seq: u64, floor: u64) -> Verdict {
         let Some(session) = self.open.get_mut(&id) else { return Verdict::NoSession };
@@ -95,14 +95,18 @@ impl Sessions {
         &self.open
     }
 
-    /// Restores the sessions from a snapshot at an index. Returns `None` if no node can have written them.
+    /// Restores the sessions from a snapshot at an index. Returns `None` if no node can have
+    /// written them.
     pub(super) fn from_table(mut open: BTreeMap<SessionId, Session>, at: u64) -> Option<Sessions> {
         for session in open.values_mut() {
             session.answers.count_bytes();
         }
         let mut owners = BTreeSet::new();
         for (&id, session) in &open {
-            if id > at || !session.answers.is_possible(WINDOW) || !owners.insert(&session.owner.node) {
+            if id > at
+                || !session.answers.is_possible(WINDOW)
+                || !owners.insert(&session.owner.node)
+            {
                 return None;
             }
         }
@@ -119,7 +123,8 @@ impl Sessions {
             bytes[24..40].copy_from_slice(&session.owner.boot.to_le_bytes());
             bytes[40..].copy_from_slice(&session.answers.floor().to_le_bytes());
             let owner = xxh3_128(session.owner.node.as_str().as_bytes());
-            sum = sum.wrapping_add(xxh3_128(&bytes) ^ owner).wrapping_add(session.answers.hash(*id));
+            sum =
+                sum.wrapping_add(xxh3_128(&bytes) ^ owner).wrapping_add(session.answers.hash(*id));
         }
         sum
     }
@@ -204,7 +209,10 @@ mod tests {
         sessions.check_repeat(other, 1, 1);
         sessions.record(other, 1, set(8));
         sessions.end_of_non_members(|node| node.as_str() != "n3");
-        assert_eq!((sessions.check_repeat(other, 2, 1), sessions.hash()), (Verdict::NoSession, before));
+        assert_eq!(
+            (sessions.check_repeat(other, 2, 1), sessions.hash()),
+            (Verdict::NoSession, before)
+        );
         sessions.end_of_non_members(|node| node.as_str() == "n1");
         assert_eq!(
             (sessions.check_repeat(goes, 1, 1), sessions.check_repeat(stays, 1, 1)),

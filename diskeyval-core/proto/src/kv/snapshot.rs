@@ -14,8 +14,8 @@
 //! checksum = 128 bits of XXH3 of everything before
 //! ```
 //!
-//! Pairs are sorted by key. Every node encodes the same state as the same bytes, so a transfer can be resumed
-//! from another node.
+//! Pairs are sorted by key. Every node encodes the same state as the same bytes, so a transfer can
+//! be resumed from another node.
 
 mod skimmer;
 mod verifier;
@@ -52,9 +52,11 @@ pub(super) use verifier::Verifier;
 /// The first bytes of a snapshot.
 const MAGIC: [u8; 8] = *b"dkv-snap";
 
-/// Returns the version of the format for a state of this level. A level has the number of its version.
+/// Returns the version of the format for a state of this level. A level has the number of its
+/// version.
 ///
-/// Older programs understand the results of batches in no version, and everything else in version 1.
+/// Older programs understand the results of batches in no version, and everything else in
+/// version 1.
 fn version(level: Level) -> u16 {
     level.number()
 }
@@ -136,8 +138,8 @@ pub(crate) struct Encoder {
     has_all_pairs: bool,
     /// The sum of the hashes of all pairs, as the state has maintained it.
     stored_hash: u128,
-    /// The sum of the hashes of the encoded pairs. If it differs from `stored_hash` at the end, memory is
-    /// corrupted.
+    /// The sum of the hashes of the encoded pairs. If it differs from `stored_hash` at the end,
+    /// memory is corrupted.
     map_hash: u128,
     checksum: Xxh3,
 }
@@ -208,7 +210,8 @@ impl Encoder {
             let key = pair.key();
             let found = pair.found();
             self.pairs_encoded += 1;
-            self.output.reserve(PAIR_HEADER_BYTES + key.len() + found.value.len() + MAX_EXPIRY_BYTES);
+            self.output
+                .reserve(PAIR_HEADER_BYTES + key.len() + found.value.len() + MAX_EXPIRY_BYTES);
             for len in [key.len(), found.value.len()] {
                 self.output.put_u32_le(u32::try_from(len).unwrap_or(u32::MAX));
             }
@@ -310,8 +313,8 @@ impl fmt::Display for NotASnapshot {
     }
 }
 
-/// Decodes a snapshot from chunks of any size. The bytes may be arbitrary: memory grows only with the bytes
-/// that were received, whatever lengths they claim.
+/// Decodes a snapshot from chunks of any size. The bytes may be arbitrary: memory grows only with
+/// the bytes that were received, whatever lengths they claim.
 #[derive(Clone)]
 pub(crate) struct Decoder {
     /// Bytes of an incomplete item.
@@ -370,7 +373,8 @@ impl Default for Decoder {
 }
 
 impl Decoder {
-    /// Creates a decoder for a state over which a program will iterate. Its view lends loose pairs without a copy.
+    /// Creates a decoder for a state over which a program will iterate. Its view lends loose pairs
+    /// without a copy.
     pub(crate) fn of_loose_pairs() -> Decoder {
         Decoder { packs: false, ..Decoder::default() }
     }
@@ -419,7 +423,8 @@ impl Decoder {
                 len
             }
             Reading::Pairs(partial) if partial.pairs_left > 0 => {
-                let Some(len) = partial.read_pair(bytes, self.packs, self.skim.as_deref_mut())? else {
+                let Some(len) = partial.read_pair(bytes, self.packs, self.skim.as_deref_mut())?
+                else {
                     return Ok(None);
                 };
                 len
@@ -432,8 +437,8 @@ impl Decoder {
         Ok(Some(len))
     }
 
-    /// Verifies the checksum, if it is complete, and finishes the snapshot. Returns the length of the
-    /// checksum.
+    /// Verifies the checksum, if it is complete, and finishes the snapshot. Returns the length of
+    /// the checksum.
     fn read_checksum(&mut self, bytes: &[u8]) -> Result<Option<usize>, NotASnapshot> {
         let Some(checksum) = bytes.first_chunk().map(|bytes| u128::from_le_bytes(*bytes)) else {
             return Ok(None);
@@ -479,8 +484,11 @@ fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
 /// Decodes everything before the pairs, if it is complete.
 fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     let Some((level, len)) = read_prefix(bytes)? else { return Ok(None) };
-    let Some(head) = bytes.get(PREFIX_BYTES..).and_then(|rest| rest.get(..len)) else { return Ok(None) };
-    let (head, after) = postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
+    let Some(head) = bytes.get(PREFIX_BYTES..).and_then(|rest| rest.get(..len)) else {
+        return Ok(None);
+    };
+    let (head, after) =
+        postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
         Level::Two | Level::Three | Level::Four => {
@@ -490,7 +498,8 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     let (deletions, after) = match level {
         Level::One | Level::Two => (None, after),
         Level::Three | Level::Four => {
-            let (deletions, after) = postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?;
+            let (deletions, after) =
+                postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?;
             (Some(deletions), after)
         }
     };
@@ -498,7 +507,8 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
         (Level::One, _) | (_, []) => (OfClients::default(), after),
         _ => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
     };
-    let partial = Partial::new(level, head, timing, deletions, of_clients).ok_or(NotASnapshot::Malformed)?;
+    let partial =
+        Partial::new(level, head, timing, deletions, of_clients).ok_or(NotASnapshot::Malformed)?;
     if !after.is_empty() {
         return Err(NotASnapshot::Malformed);
     }
@@ -537,7 +547,10 @@ impl Partial {
     ) -> Option<Partial> {
         let Head { last, genesis, configuration, members, sessions, pairs, hash } = head;
         let is_ordered = configuration.index <= last.index && configuration.term <= last.term;
-        if !(is_ordered && last.index <= Index::MAX_VALID && genesis.members.is_valid() && members.is_valid())
+        if !(is_ordered
+            && last.index <= Index::MAX_VALID
+            && genesis.members.is_valid()
+            && members.is_valid())
         {
             return None;
         }
@@ -593,7 +606,8 @@ impl Partial {
         Ok(Some(PAIR_HEADER_BYTES + both + expiry_len))
     }
 
-    /// Adds a pair to the state. Returns `false` if it is out of order, or its lease does not exist or is full.
+    /// Adds a pair to the state. Returns `false` if it is out of order, or its lease does not exist
+    /// or is full.
     fn keep(
         &mut self,
         pair: &[u8],
@@ -614,7 +628,17 @@ impl Partial {
     }
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {
-        let Partial { last, genesis, configuration, members, sessions, expiries, deletions, hash, .. } = self;
+        let Partial {
+            last,
+            genesis,
+            configuration,
+            members,
+            sessions,
+            expiries,
+            deletions,
+            hash,
+            ..
+        } = self;
         let at = (last.index, self.level);
         let map = (self.map.finish(), self.map_hash, self.pair_bytes, self.large_pairs);
         let expiries = (Arc::new(expiries.finish()), deletions);

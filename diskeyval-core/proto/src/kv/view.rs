@@ -16,12 +16,13 @@ use super::map::{Key, Map, Range, Slot};
 use crate::types::{Found, KeyRange, Lifetime, Position, Update, Versioned, state_bytes};
 use lent::Lent;
 
-/// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one copies no
-/// data.
+/// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one
+/// copies no data.
 ///
-/// A node packs pairs of less than 256 bytes. [`get`](View::get), [`range`](View::range) and [`iter`](View::iter) copy each such pair
-/// that they return, and the view keeps the copy until it is dropped: about 120 bytes besides key and value. To walk over many
-/// keys, use [`for_each`](View::for_each), which copies and keeps nothing.
+/// A node packs pairs of less than 256 bytes. [`get`](View::get), [`range`](View::range) and
+/// [`iter`](View::iter) copy each such pair that they return, and the view keeps the copy until it
+/// is dropped: about 120 bytes besides key and value. To walk over many keys, use
+/// [`for_each`](View::for_each), which copies and keeps nothing.
 #[doc(alias = "snapshot")]
 #[derive(Clone, Debug, Hash)]
 pub struct View {
@@ -58,7 +59,10 @@ impl View {
     }
 
     /// Creates a view of keys that were read elsewhere. It does not know when they expire.
-    pub(crate) fn of(pairs: impl IntoIterator<Item = (Bytes, Versioned)>, position: Position) -> View {
+    pub(crate) fn of(
+        pairs: impl IntoIterator<Item = (Bytes, Versioned)>,
+        position: Position,
+    ) -> View {
         let mut map = Map::default();
         for (key, found) in pairs {
             map.insert(&key, Slot::Loose { key: &key, value: &found });
@@ -127,7 +131,8 @@ impl View {
         self.map.range(range.start(), range.end().map(|end| &end[..]))
     }
 
-    /// Returns how long a key still lived when the view was created. `None`: it does not expire, or does not exist.
+    /// Returns how long a key still lived when the view was created. `None`: it does not expire, or
+    /// does not exist.
     #[doc(alias = "ttl")]
     pub fn expires_in(&self, key: &[u8]) -> Option<Duration> {
         self.expiries.time_left(key, self.time).map(Duration::from_millis)
@@ -174,12 +179,14 @@ impl View {
         self.deletions.is_complete_since(revision)
     }
 
-    /// Returns `true` if it is known that no entry after one revision, up to another, has deleted a key.
+    /// Returns `true` if it is known that no entry after one revision, up to another, has deleted a
+    /// key.
     pub(crate) fn has_no_deletions(&self, after: u64, until: u64) -> bool {
         self.deletions.is_complete_since(after) && !self.deletions.has_any(after, until)
     }
 
-    /// Returns for each key how often it is known to have been deleted after a revision. Old deletions are forgotten.
+    /// Returns for each key how often it is known to have been deleted after a revision. Old
+    /// deletions are forgotten.
     pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         self.deletions.count_since(keys, since)
     }
@@ -199,16 +206,21 @@ impl View {
         self.expiries.count(range.start(), range.end().map(|end| &end[..]))
     }
 
-    /// Returns the key at a position in a range, counted from 0, without walking over the keys before it.
+    /// Returns the key at a position in a range, counted from 0, without walking over the keys
+    /// before it.
     pub(crate) fn nth(&self, range: &KeyRange, position: usize) -> Option<Bytes> {
         let before = self.map.count(&[], Some(range.start()));
-        self.map.nth(before + position).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))
+        self.map
+            .nth(before + position)
+            .map(|pair| pair.key().to_bytes())
+            .filter(|key| range.contains(key))
     }
 
-    /// Calls `each` with key, value and revision of each pair in a range, sorted by the bytes of the keys, until it returns
-    /// [`ControlFlow::Break`].
+    /// Calls `each` with key, value and revision of each pair in a range, sorted by the bytes of
+    /// the keys, until it returns [`ControlFlow::Break`].
     ///
-    /// This is the quickest way to walk over many keys: it allocates nothing for a pair, and the view keeps no copies.
+    /// This is the quickest way to walk over many keys: it allocates nothing for a pair, and the
+    /// view keeps no copies.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -224,7 +236,11 @@ impl View {
     /// # }
     /// ```
     #[doc(alias = "walk")]
-    pub fn for_each(&self, range: &KeyRange, mut each: impl FnMut(&[u8], &[u8], u64) -> ControlFlow<()>) {
+    pub fn for_each(
+        &self,
+        range: &KeyRange,
+        mut each: impl FnMut(&[u8], &[u8], u64) -> ControlFlow<()>,
+    ) {
         let mut joined_key = Vec::new();
         self.map_range(range).walk(|pair| {
             let found = pair.found();
@@ -232,8 +248,8 @@ impl View {
         });
     }
 
-    /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.
-    /// [`for_each`](View::for_each) is several times quicker.
+    /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator
+    /// goes in both directions. [`for_each`](View::for_each) is several times quicker.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -246,11 +262,15 @@ impl View {
     /// # }
     /// ```
     #[doc(alias = "scan")]
-    pub fn range(&self, range: &KeyRange) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> + use<'_> {
+    pub fn range(
+        &self,
+        range: &KeyRange,
+    ) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> + use<'_> {
         self.map_range(range).map(|pair| self.lent.lend(pair))
     }
 
-    /// Returns all keys with their values, sorted by the bytes of the keys. [`for_each`](View::for_each) is several times quicker.
+    /// Returns all keys with their values, sorted by the bytes of the keys.
+    /// [`for_each`](View::for_each) is several times quicker.
     pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Versioned)> {
         self.map.iter().map(|pair| self.lent.lend(pair))
     }
@@ -312,7 +332,8 @@ mod tests {
         for ((key, found), (same, _)) in all.iter().rev().zip(view.range(&KeyRange::all()).rev()) {
             assert_eq!(key[3..], found.value);
             assert!(
-                core::ptr::eq(*key, same) && view.get(key).is_some_and(|again| core::ptr::eq(again, *found))
+                core::ptr::eq(*key, same)
+                    && view.get(key).is_some_and(|again| core::ptr::eq(again, *found))
             );
         }
     }
@@ -320,8 +341,10 @@ mod tests {
     #[test]
     fn a_walk_sees_what_a_range_returns_keeps_nothing_and_can_stop() {
         let mut view = packed(5_000);
-        view.map
-            .set(&"key02500/large".into(), &Versioned { value: alloc::vec![7; 1000].into(), revision: 9 });
+        view.map.set(
+            &"key02500/large".into(),
+            &Versioned { value: alloc::vec![7; 1000].into(), revision: 9 },
+        );
         let walk = |range: &KeyRange, limit: usize| {
             let mut seen = Vec::new();
             view.for_each(range, |key, value, revision| {
@@ -334,7 +357,9 @@ mod tests {
         // These ranges begin and end at each place of a leaf, and of a batch of leaves.
         let key = |number: usize| Bytes::from(alloc::format!("key{number:05}"));
         let ranges = (0..250).map(|number| KeyRange::between(key(number), key(2 * number)));
-        for range in ranges.chain([KeyRange::all(), KeyRange::prefix("key025"), KeyRange::prefix("none")]) {
+        for range in
+            ranges.chain([KeyRange::all(), KeyRange::prefix("key025"), KeyRange::prefix("none")])
+        {
             let (seen, other) = (walk(&range, usize::MAX), view.clone());
             assert!(seen.iter().map(|(key, found)| (key, found)).eq(other.range(&range)));
         }
@@ -345,8 +370,14 @@ mod tests {
     #[test]
     fn only_lending_keeps_copies_and_a_clone_has_none() {
         let view = packed(100);
-        assert!(view.find(b"key00007").is_some() && view.scan(&KeyRange::all().into()).count == 100);
+        assert!(
+            view.find(b"key00007").is_some() && view.scan(&KeyRange::all().into()).count == 100
+        );
         assert!(view.lent.is_empty());
-        assert!(view.get(b"key00007").is_some() && !view.lent.is_empty() && view.clone().lent.is_empty());
+        assert!(
+            view.get(b"key00007").is_some()
+                && !view.lent.is_empty()
+                && view.clone().lent.is_empty()
+        );
     }
 }

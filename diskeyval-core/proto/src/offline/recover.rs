@@ -1,4 +1,5 @@
-//! Turns the directory of a node whose cluster has lost its quorum for good into that of a new cluster.
+//! Turns the directory of a node whose cluster has lost its quorum for good into that of a new
+//! cluster.
 //!
 //! ```text
 //! read and verify everything -> report what was found -> the caller accepts the loss
@@ -6,13 +7,13 @@
 //! ```
 //!
 //! 1. Nothing is written before the loss is accepted.
-//! 2. If it is interrupted at any operation, the directory has either the former state or the new one, which
-//!    the node then completes. See `store/salvage.rs`.
-//! 3. The new state has another incarnation and belongs to another cluster, so the members of the former one
-//!    do not count it.
+//! 2. If it is interrupted at any operation, the directory has either the former state or the new
+//!    one, which the node then completes. See `store/salvage.rs`.
+//! 3. The new state has another incarnation and belongs to another cluster, so the members of the
+//!    former one do not count it.
 //!
-//! Quarantine comes after the new state, or a crash would leave nothing. A copy of the directory would not
-//! do, since two directories cannot be swapped atomically everywhere.
+//! Quarantine comes after the new state, or a crash would leave nothing. A copy of the directory
+//! would not do, since two directories cannot be swapped atomically everywhere.
 
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
@@ -24,7 +25,8 @@ use crate::kv::{Decoder, Encoder, Machine, Snapshot};
 use crate::prng::{Prng, Seed};
 use crate::store::{NextIncarnation, Opening, Replay, Salvage, Unverified, Verified};
 use crate::types::{
-    ClusterId, Damage, EntryId, Genesis, Incarnation, Membership, NodeId, OpId, Payload, StorageFault, Term,
+    ClusterId, Damage, EntryId, Genesis, Incarnation, Membership, NodeId, OpId, Payload,
+    StorageFault, Term,
 };
 
 /// The size of the segments that this module creates. The node uses its configured size later.
@@ -55,8 +57,8 @@ impl fmt::Display for NoRecovery {
                 left_out.iter().try_for_each(|damage| write!(f, "; {damage}"))
             }
             NoRecovery::Full => f.write_str(
-                "there is no room for the state that the node is to go on from, or too many files are open, \
-                 and nothing was changed: make room, or raise `ulimit -n`",
+                "there is no room for the state that the node is to go on from, or too many files \
+                 are open, and nothing was changed: make room, or raise `ulimit -n`",
             ),
             NoRecovery::Storage(fault) => fault.fmt(f),
         }
@@ -78,8 +80,8 @@ impl From<Unverified> for NoRecovery {
                 nothing("there is no file of a node in this directory: check the path", Vec::new())
             }
             Unverified::GivenUp => nothing(
-                "this storage was given up before: start its node, which goes on with that, or says what is \
-                 wrong with it",
+                "this storage was given up before: start its node, which goes on with that, or \
+                 says what is wrong with it",
                 Vec::new(),
             ),
             Unverified::Full => NoRecovery::Full,
@@ -92,7 +94,8 @@ fn nothing(why: &str, left_out: Vec<Damage>) -> NoRecovery {
     NoRecovery::Nothing { why: why.into(), left_out }
 }
 
-/// Recovers a directory without doing any I/O itself: it returns disk operations, and receives their results.
+/// Recovers a directory without doing any I/O itself: it returns disk operations, and receives
+/// their results.
 #[derive(Clone, Debug, Hash)]
 pub struct Recoverer {
     next: NextIncarnation,
@@ -115,8 +118,8 @@ enum Stage {
 }
 
 impl Recoverer {
-    /// Begins to read a directory. `seed` determines the id of the new cluster and the new incarnation of the
-    /// node.
+    /// Begins to read a directory. `seed` determines the id of the new cluster and the new
+    /// incarnation of the node.
     pub fn new(seed: Seed) -> Recoverer {
         Recoverer::numbered_from(0, &mut Prng::new(seed))
     }
@@ -152,7 +155,11 @@ impl Recoverer {
     ///
     /// # Errors
     /// Why the recovery cannot succeed.
-    pub fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Result<(), NoRecovery> {
+    pub fn done(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) -> Result<(), NoRecovery> {
         match &mut self.stage {
             Stage::Reads(salvage, decoder) => {
                 salvage.done(op, result)?;
@@ -173,7 +180,9 @@ impl Recoverer {
             Stage::Opens(opening, decoder) => {
                 opening.done(op, result)?;
                 for piece in opening.take_pieces() {
-                    decoder.push(&piece).map_err(|why| opening.snapshot_is_wrong(&why.to_string()))?;
+                    decoder
+                        .push(&piece)
+                        .map_err(|why| opening.snapshot_is_wrong(&why.to_string()))?;
                 }
                 if let Some(completed_reset) = opening.take_completed_reset() {
                     self.aside = Some((completed_reset.set_aside, completed_reset.under));
@@ -188,15 +197,15 @@ impl Recoverer {
         self.report.as_ref()
     }
 
-    /// Returns the number of quarantined files, and the number in their new names. `None` before the recovery
-    /// is complete.
+    /// Returns the number of quarantined files, and the number in their new names. `None` before
+    /// the recovery is complete.
     pub fn set_aside(&self) -> Option<(usize, u64)> {
         self.aside.filter(|_| matches!(self.stage, Stage::Done))
     }
 
-    /// Writes the new state. **Data that is in no file, or in a damaged one, is lost from now on**, and the
-    /// other nodes belong to another cluster. Call this after [`found`](Recoverer::found) has returned a
-    /// report.
+    /// Writes the new state. **Data that is in no file, or in a damaged one, is lost from now on**,
+    /// and the other nodes belong to another cluster. Call this after [`found`](Recoverer::found)
+    /// has returned a report.
     pub fn accept_data_loss(&mut self) {
         self.stage = match core::mem::replace(&mut self.stage, Stage::Done) {
             Stage::Waits(mut salvage, snapshot) => {
@@ -209,7 +218,8 @@ impl Recoverer {
 
     /// Finds out what can be recovered from the files that were read.
     fn find_recoverable(&mut self) -> Result<(), NoRecovery> {
-        let Stage::Reads(mut salvage, decoder) = core::mem::replace(&mut self.stage, Stage::Done) else {
+        let Stage::Reads(mut salvage, decoder) = core::mem::replace(&mut self.stage, Stage::Done)
+        else {
             return Ok(());
         };
         let snapshot = salvage.snapshot_end().and_then(|end| match decoder.finish() {
@@ -233,7 +243,9 @@ impl Recoverer {
                 left_out,
             ));
         };
-        if left_out.is_empty() && held.machine.members().is_some_and(|members| is_alone(&node, members)) {
+        if left_out.is_empty()
+            && held.machine.members().is_some_and(|members| is_alone(&node, members))
+        {
             return Err(nothing("this node is the only voter already", left_out));
         }
         let (former, EntryId { index: kept, term: kept_term }) = (held.genesis.cluster, held.last);
@@ -284,8 +296,8 @@ impl Recoverer {
         Ok(())
     }
 
-    /// Completes the recovery: a node can start from the directory once its first flush is durable. If the
-    /// disk has no space for that flush, the node waits for it when it starts.
+    /// Completes the recovery: a node can start from the directory once its first flush is durable.
+    /// If the disk has no space for that flush, the node waits for it when it starts.
     fn finish(&mut self) -> Result<(), NoRecovery> {
         let Stage::Opens(opening, decoder) = &mut self.stage else { return Ok(()) };
         if opening.is_open() || opening.waits_for_room() {
@@ -302,7 +314,8 @@ fn is_alone(node: &NodeId, members: &Membership) -> bool {
     matches!(&members.seats[..], [seat] if seat.id == *node) && !members.is_joint()
 }
 
-/// Returns the state after all entries that were verified; `None` if that includes no bootstrap of a cluster.
+/// Returns the state after all entries that were verified; `None` if that includes no bootstrap of
+/// a cluster.
 fn all_that_is_held(
     salvage: &Salvage,
     verified: Verified,

@@ -28,14 +28,20 @@ impl Candidate {
         let next = candidate.ask_for_pre_votes(common);
         // A single-node cluster would otherwise ask itself again at once if something keeps it from
         // leading.
-        common.election.election_at = common.election.election_at.max(common.now + common.settings.heartbeat);
+        common.election.election_at =
+            common.election.election_at.max(common.now + common.settings.heartbeat);
         (candidate, next)
     }
 
     /// Creates a pre-vote for which no node was asked yet.
     pub(super) fn for_pre_vote(common: &mut Common) -> Candidate {
         common.metrics.pre_votes_started += 1;
-        Candidate { term: common.term.next(), pre: true, handed_over: false, granted: SmallSet::new() }
+        Candidate {
+            term: common.term.next(),
+            pre: true,
+            handed_over: false,
+            granted: SmallSet::new(),
+        }
     }
 
     /// Asks the other members, and counts this node's own pre-vote.
@@ -45,12 +51,14 @@ impl Candidate {
         self.count_vote(common, &common.id, common.incarnation, self.term, true)
     }
 
-    /// Starts an election: enters the next term and votes for itself. That vote counts once it is durable.
+    /// Starts an election: enters the next term and votes for itself. That vote counts once it is
+    /// durable.
     pub(super) fn campaign(common: &mut Common, handed_over: bool) -> Candidate {
         common.metrics.elections_started += 1;
         common.enter_next_term_as_candidate();
         debug_assert!(common.has_voted_for_itself(), "a candidate votes for itself");
-        common.election.election_at = common.election.election_at.max(common.now + common.settings.heartbeat);
+        common.election.election_at =
+            common.election.election_at.max(common.now + common.settings.heartbeat);
         let mut candidate =
             Candidate { term: common.term, pre: false, handed_over, granted: SmallSet::new() };
         candidate.ask_all(common);
@@ -95,8 +103,8 @@ impl Candidate {
         common.send_durable_message(peer, DurableMessage::VoteRequest(request));
     }
 
-    /// Counts a granted vote, and returns the next role if that makes a majority. The vote must belong to
-    /// this election, come from a voter, and counts only once.
+    /// Counts a granted vote, and returns the next role if that makes a majority. The vote must
+    /// belong to this election, come from a voter, and counts only once.
     pub(super) fn count_vote(
         &mut self,
         common: &Common,
@@ -115,7 +123,8 @@ impl Candidate {
         mutate!(is_current, CountsGrantsOfOtherTerms => pre == self.pre);
         let understands = *from == common.id || common.peer_understands_log(from);
         mutate!(understands, OldPeersElect => true);
-        if !is_current || !understands || !common.electorate().is_admitted_voter(from, incarnation) {
+        if !is_current || !understands || !common.electorate().is_admitted_voter(from, incarnation)
+        {
             return None;
         }
         let on_victory = if self.pre { Transition::Campaign(false) } else { Transition::Lead };
@@ -136,9 +145,11 @@ impl Candidate {
             return false;
         }
         match common.electorate() {
-            // The genesis admits the members that are linked, so they must be a majority. A member that links
-            // again is asked again.
-            Configuration::ByName(_) => *voter == common.id || common.peers.links.contains_key(voter),
+            // The genesis admits the members that are linked, so they must be a majority. A member
+            // that links again is asked again.
+            Configuration::ByName(_) => {
+                *voter == common.id || common.peers.links.contains_key(voter)
+            }
             Configuration::Seats(..) => true,
         }
     }

@@ -1,8 +1,9 @@
 //! Fills in the placeholders of a batch as the leader appends it (`types/batch/placeholder.rs`).
 //!
-//! A *chain* is a series of updates of one key, each sent without waiting for the one before; a *link* is one of them.
-//! A link of a chain expects its key to have the index of the link before as its revision. Only that entry can give the key this
-//! revision, so the link applies only if its predecessor did. If the leader does not know the predecessor, the link does not match.
+//! A *chain* is a series of updates of one key, each sent without waiting for the one before; a
+//! *link* is one of them. A link of a chain expects its key to have the index of the link before as
+//! its revision. Only that entry can give the key this revision, so the link applies only if its
+//! predecessor did. If the leader does not know the predecessor, the link does not match.
 
 use alloc::collections::VecDeque;
 
@@ -38,7 +39,9 @@ impl Chains {
             return None;
         };
         let is_same_chain = |last: &LastLink| {
-            if last.writer != next.writer && last.link.position == before && is(Mutant::LinkFollowsAnyWriter)
+            if last.writer != next.writer
+                && last.link.position == before
+                && is(Mutant::LinkFollowsAnyWriter)
             {
                 return true;
             }

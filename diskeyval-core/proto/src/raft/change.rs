@@ -1,20 +1,21 @@
 //! Requested membership changes: learners, voters and addresses.
 //!
-//! 1. One change at a time. Its entries are appended only after an entry of the current term is committed,
-//!    and only while no membership entry is uncommitted.
-//! 2. A new voter starts as learner, until it and a majority of the new voters have caught up. Until then
-//!    nothing depends on it, and the change can be given up.
-//! 3. The voters change in two steps (joint consensus). From the first entry on, the outgoing and the
-//!    incoming half both have to agree. The second entry follows once the first is committed, and leaves
-//!    only the incoming half. So two majorities of different configurations always share a voter.
-//! 4. Until the first entry is committed, CheckQuorum of its leader counts only the outgoing half. If the
-//!    leader loses contact with the incoming half, it undoes the change with an entry that restores the
-//!    previous voters. No node can have gone further, since only this leader appends in its term. A later
-//!    leader cannot know that, and completes the change.
-//! 5. A removed leader does not count from the second entry on, accepts no proposals, and steps down when
-//!    that entry is committed. It asks the most up-to-date voter to take over. Until it knows that the entry
-//!    is committed, it may start elections without a vote of its own, because it may be the only node with
-//!    that entry.
+//! 1. One change at a time. Its entries are appended only after an entry of the current term is
+//!    committed, and only while no membership entry is uncommitted.
+//! 2. A new voter starts as learner, until it and a majority of the new voters have caught up.
+//!    Until then nothing depends on it, and the change can be given up.
+//! 3. The voters change in two steps (joint consensus). From the first entry on, the outgoing and
+//!    the incoming half both have to agree. The second entry follows once the first is committed,
+//!    and leaves only the incoming half. So two majorities of different configurations always share
+//!    a voter.
+//! 4. Until the first entry is committed, CheckQuorum of its leader counts only the outgoing half.
+//!    If the leader loses contact with the incoming half, it undoes the change with an entry that
+//!    restores the previous voters. No node can have gone further, since only this leader appends
+//!    in its term. A later leader cannot know that, and completes the change.
+//! 5. A removed leader does not count from the second entry on, accepts no proposals, and steps
+//!    down when that entry is committed. It asks the most up-to-date voter to take over. Until it
+//!    knows that the entry is committed, it may start elections without a vote of its own, because
+//!    it may be the only node with that entry.
 
 use alloc::vec::Vec;
 
@@ -26,8 +27,8 @@ use crate::raft::message::LeaderMessage;
 use crate::raft::read_index::Requester;
 use crate::small::SmallSort;
 use crate::types::{
-    Configuration, Index, Instant, MAX_LEARNERS, MAX_MEMBERS, Member, MemberChange, Membership, NodeId,
-    Payload, Seat,
+    Configuration, Index, Instant, MAX_LEARNERS, MAX_MEMBERS, Member, MemberChange, Membership,
+    NodeId, Payload, Seat,
 };
 
 /// A membership change in progress.
@@ -50,8 +51,8 @@ pub(super) struct PendingChange {
     give_up_at: Instant,
     /// What the change waits for.
     waits_for: Option<ReconfigureError>,
-    /// Why the change failed. An entry undoes its earlier entries. Until that entry is committed, a later
-    /// leader may still complete the change, so the requesters are not notified before.
+    /// Why the change failed. An entry undoes its earlier entries. Until that entry is committed, a
+    /// later leader may still complete the change, so the requesters are not notified before.
     failed: Option<ReconfigureError>,
 }
 
@@ -74,8 +75,8 @@ pub(crate) enum ReconfigureError {
     Lagging(NodeId),
     /// There was no contact with a majority of the new voters.
     NoMajority,
-    /// There was no contact with a majority of the new voters after the change of voters had begun, so it was
-    /// undone.
+    /// There was no contact with a majority of the new voters after the change of voters had begun,
+    /// so it was undone.
     Undone,
 }
 
@@ -101,11 +102,14 @@ impl Raft {
             Role::Leader(leader) if leader.accepts_proposals(&self.common) => {
                 leader.ask_change(&self.common, requester, change, give_up_at)
             }
-            Role::Leader(_) | Role::Follower | Role::Candidate(_) => Err(ReconfigureError::NotLeader),
+            Role::Leader(_) | Role::Follower | Role::Candidate(_) => {
+                Err(ReconfigureError::NotLeader)
+            }
         }
     }
 
-    /// Lets the change that has just begun keep these voters as learners, so that their sessions go on.
+    /// Lets the change that has just begun keep these voters as learners, so that their sessions go
+    /// on.
     pub(crate) fn keep_as_learners(&mut self, demoted: Vec<NodeId>) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(pending) = &mut leader.change
@@ -114,8 +118,8 @@ impl Raft {
         }
     }
 
-    /// Returns the requesters of membership changes with the entry that completed the change, or the reason
-    /// why it failed.
+    /// Returns the requesters of membership changes with the entry that completed the change, or
+    /// the reason why it failed.
     pub(crate) fn take_changed(
         &mut self,
     ) -> impl Iterator<Item = (Requester, Result<Index, ReconfigureError>)> + '_ {
@@ -153,7 +157,8 @@ impl Leader {
                 return Err(ReconfigureError::Busy(pending.change.clone()));
             }
             Some(pending) => {
-                // Only the last request of each node counts, so there are at most as many as members.
+                // Only the last request of each node counts, so there are at most as many as
+                // members.
                 pending.requesters.retain(|known| !known.is_of_same_node(&requester));
                 pending.requesters.push(requester);
                 pending.give_up_at = pending.give_up_at.max(give_up_at);
@@ -175,8 +180,8 @@ impl Leader {
         Ok(())
     }
 
-    /// Completes or undoes a change of voters, whichever leader has begun it. Returns `false` if there is
-    /// none.
+    /// Completes or undoes a change of voters, whichever leader has begun it. Returns `false` if
+    /// there is none.
     pub(super) fn complete_or_undo_change(&mut self, common: &mut Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
         if !members.is_joint() {
@@ -186,13 +191,15 @@ impl Leader {
         let is_committed = entry.index <= common.commit;
         mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_committed && self.change.is_some());
         if is_committed {
-            let members = with_change(members, self.change.as_ref().map_or(&[], |pending| &pending.demoted));
+            let members =
+                with_change(members, self.change.as_ref().map_or(&[], |pending| &pending.demoted));
             let last = self.append(common, Payload::Members(members));
             if let Some(change) = &mut self.change {
                 change.last = Some(last);
             }
         } else if can_undo && self.has_lost_incoming(common) {
-            let added_learners = self.change.as_ref().map_or(&[][..], |pending| &pending.added_learners);
+            let added_learners =
+                self.change.as_ref().map_or(&[][..], |pending| &pending.added_learners);
             let previous = without_change(members, added_learners);
             self.append(common, Payload::Members(previous));
             if let Some(change) = &mut self.change {
@@ -202,8 +209,8 @@ impl Leader {
         true
     }
 
-    /// Returns `true` if the change of voters can be undone: its first entry is of the current term and not
-    /// committed.
+    /// Returns `true` if the change of voters can be undone: its first entry is of the current term
+    /// and not committed.
     pub(super) fn can_undo_change(&self, common: &Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
         if !members.is_joint() || entry.index <= common.commit {
@@ -214,14 +221,21 @@ impl Leader {
         is_of_own_term
     }
 
-    /// Returns `true` if there was no contact with a majority of the incoming half for as long as the patience.
+    /// Returns `true` if there was no contact with a majority of the incoming half for as long as
+    /// the patience.
     fn has_lost_incoming(&self, common: &Common) -> bool {
-        let last_contact = self.last_contact_with(common, common.configuration().voter_sets().take(1));
+        let last_contact =
+            self.last_contact_with(common, common.configuration().voter_sets().take(1));
         common.has_timed_out(last_contact)
     }
 
-    /// Returns the members after the next step of the requested change. The current members are committed.
-    pub(super) fn next_change(&mut self, common: &mut Common, members: &Membership) -> Option<Membership> {
+    /// Returns the members after the next step of the requested change. The current members are
+    /// committed.
+    pub(super) fn next_change(
+        &mut self,
+        common: &mut Common,
+        members: &Membership,
+    ) -> Option<Membership> {
         debug_assert!(!members.is_joint(), "one change of voters at a time");
         let pending = self.change.as_ref()?;
         if let Some(error) = pending.failed.clone() {
@@ -265,8 +279,8 @@ impl Leader {
                 pending.last = Some(common.log.last().index.next());
                 Some(next)
             }
-            // The members may have been so before this term, or no longer be so. A committed entry of this
-            // term shows that this node still leads.
+            // The members may have been so before this term, or no longer be so. A committed entry
+            // of this term shows that this node still leads.
             Ok(Step::Done) => match pending.last {
                 Some(last) if last <= common.commit => {
                     self.end_change(common, Ok(last));
@@ -289,7 +303,10 @@ impl Leader {
             "a change succeeds only once it is committed"
         );
         let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
-        common.answers.changes.extend(requesters.into_iter().map(|requester| (requester, result.clone())));
+        common
+            .answers
+            .changes
+            .extend(requesters.into_iter().map(|requester| (requester, result.clone())));
     }
 
     /// Ends the change because this leader steps down. The requesters have to ask the next leader.
@@ -329,13 +346,18 @@ impl Leader {
                 Ok(Step::Append(without))
             }
             MemberChange::Remove { node } => {
-                let rest: Vec<NodeId> =
-                    members.seats.iter().map(|seat| seat.id.clone()).filter(|id| id != node).collect();
+                let rest: Vec<NodeId> = members
+                    .seats
+                    .iter()
+                    .map(|seat| seat.id.clone())
+                    .filter(|id| id != node)
+                    .collect();
                 self.step_towards(common, members, rest)
             }
             MemberChange::Promote { node } => {
                 members.member(node).ok_or_else(|| ReconfigureError::Stranger(node.clone()))?;
-                let mut voters: Vec<NodeId> = members.seats.iter().map(|seat| seat.id.clone()).collect();
+                let mut voters: Vec<NodeId> =
+                    members.seats.iter().map(|seat| seat.id.clone()).collect();
                 if members.seat(node).is_none() {
                     voters.push(node.clone());
                 }
@@ -347,12 +369,17 @@ impl Leader {
                 if !non_members.is_empty() {
                     return with_learners(members, &non_members).map(Step::Append);
                 }
-                let moved =
-                    wanted.iter().fold(members.clone(), |members, member| addressed(&members, member));
+                let moved = wanted
+                    .iter()
+                    .fold(members.clone(), |members, member| addressed(&members, member));
                 if moved != *members {
                     return Ok(Step::Append(moved));
                 }
-                self.step_towards(common, members, wanted.iter().map(|member| member.node.clone()).collect())
+                self.step_towards(
+                    common,
+                    members,
+                    wanted.iter().map(|member| member.node.clone()).collect(),
+                )
             }
         }
     }
@@ -400,11 +427,13 @@ impl Leader {
 
     /// Returns `true` if the admitted incarnation of a member is linked.
     fn is_linked_in(&self, seat: &Seat) -> bool {
-        self.follower(&seat.id)
-            .is_some_and(|follower| follower.linked && seat.bound == Some(follower.progress.incarnation))
+        self.follower(&seat.id).is_some_and(|follower| {
+            follower.linked && seat.bound == Some(follower.progress.incarnation)
+        })
     }
 
-    /// Returns `true` if the admitted incarnation of a member is this leader, or is linked and has caught up.
+    /// Returns `true` if the admitted incarnation of a member is this leader, or is linked and has
+    /// caught up.
     pub(super) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
         (seat.id == common.id && seat.bound == Some(common.incarnation))
             || self
@@ -437,7 +466,8 @@ fn without_change(members: &Membership, added_learners: &[NodeId]) -> Membership
     debug_assert!(members.is_joint(), "only a joint configuration is undone");
     let mut previous =
         Membership { seats: members.outgoing.clone(), outgoing: Vec::new(), ..members.clone() };
-    let is_learner = |seat: &&Seat| previous.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);
+    let is_learner =
+        |seat: &&Seat| previous.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);
     let demoted: Vec<Seat> = members.seats.iter().filter(is_learner).cloned().collect();
     previous.learners.extend(demoted);
     previous.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
@@ -447,11 +477,18 @@ fn without_change(members: &Membership, added_learners: &[NodeId]) -> Membership
 /// Returns the members with additional learners.
 fn with_learners(members: &Membership, new: &[&Member]) -> Result<Membership, ReconfigureError> {
     let mut next = members.clone();
-    let seat =
-        |member: &&Member| Seat { id: member.node.clone(), bound: None, address: member.address.clone() };
+    let seat = |member: &&Member| Seat {
+        id: member.node.clone(),
+        bound: None,
+        address: member.address.clone(),
+    };
     next.learners.extend(new.iter().map(seat));
     next.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
-    if next.learners.len() > MAX_LEARNERS { Err(ReconfigureError::TooMany(MAX_LEARNERS)) } else { Ok(next) }
+    if next.learners.len() > MAX_LEARNERS {
+        Err(ReconfigureError::TooMany(MAX_LEARNERS))
+    } else {
+        Ok(next)
+    }
 }
 
 /// Returns the members with the address of one of them, if it was given.

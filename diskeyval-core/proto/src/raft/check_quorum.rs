@@ -1,5 +1,5 @@
-//! CheckQuorum: a leader steps down if it has no contact with a majority of the voters. Learners do not
-//! count.
+//! CheckQuorum: a leader steps down if it has no contact with a majority of the voters. Learners do
+//! not count.
 
 use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
@@ -7,8 +7,8 @@ use crate::raft::leader::Leader;
 use crate::raft::quorum::reached;
 use crate::types::{EntryId, Instant, VoterSet};
 
-/// The result of the last check. It stays valid until its time is over, unless a follower is removed or the patience
-/// falls: later contacts can only extend it.
+/// The result of the last check. It stays valid until its time is over, unless a follower is
+/// removed or the patience falls: later contacts can only extend it.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct KnownQuorum {
     /// The configuration, and whether only its outgoing half counted.
@@ -47,13 +47,14 @@ impl Leader {
         (common.configuration().entry(), self.can_undo_change(common))
     }
 
-    /// Returns the last time at which the leader had contact with a majority. `None`: there was none yet.
+    /// Returns the last time at which the leader had contact with a majority. `None`: there was
+    /// none yet.
     pub(super) fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
-        // Until the first entry of a change of voters is committed, incoming voters cannot cost the leader
-        // its office; see `change.rs`.
+        // Until the first entry of a change of voters is committed, incoming voters cannot cost the
+        // leader its office; see `change.rs`.
         let skipped_halves = usize::from(self.can_undo_change(common));
-        let last_contact =
-            self.last_contact_with(common, common.configuration().voter_sets().skip(skipped_halves));
+        let last_contact = self
+            .last_contact_with(common, common.configuration().voter_sets().skip(skipped_halves));
         if common.has_timed_out(last_contact) && is(Mutant::NoCheckQuorum) {
             return Some(common.now);
         }
@@ -66,18 +67,21 @@ impl Leader {
         last_contact
     }
 
-    /// Returns `true` if enough members for a majority had recent contact, learners included. Only a mutant
-    /// uses it.
+    /// Returns `true` if enough members for a majority had recent contact, learners included. Only
+    /// a mutant uses it.
     fn has_contact_with_any_majority(&self, common: &Common) -> bool {
-        let is_recent =
-            |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.timeout);
-        let recent =
-            self.map_followers(|progress| progress.last_contact).filter(|(_, _, at)| is_recent(at)).count();
+        let is_recent = |at: &Option<Instant>| {
+            at.is_some_and(|at| common.now.since(at) < common.patience.timeout)
+        };
+        let recent = self
+            .map_followers(|progress| progress.last_contact)
+            .filter(|(_, _, at)| is_recent(at))
+            .count();
         common.configuration().voter_sets().all(|half| recent + 1 >= half.quorum())
     }
 
-    /// Returns the last time at which the leader had contact with a majority of each half. The leader
-    /// itself always counts.
+    /// Returns the last time at which the leader had contact with a majority of each half. The
+    /// leader itself always counts.
     pub(super) fn last_contact_with<'h>(
         &self,
         common: &Common,
@@ -86,6 +90,9 @@ impl Leader {
         let last_contact = self
             .map_followers(|progress| progress.last_contact)
             .filter_map(|(id, incarnation, last_contact)| Some((id, incarnation, last_contact?)));
-        reached(halves, last_contact.chain(core::iter::once((&common.id, common.incarnation, common.now))))
+        reached(
+            halves,
+            last_contact.chain(core::iter::once((&common.id, common.incarnation, common.now))),
+        )
     }
 }

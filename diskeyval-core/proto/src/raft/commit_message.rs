@@ -1,19 +1,22 @@
 //! Sends the commit index to a follower when no entries follow that would carry it.
 //!
-//! Appends and heartbeats carry the commit index. Entries often follow soon, so a message of its own is postponed by up to
-//! [`COMMIT_DELAY`]. What is sent, and when, depends on whether the follower has acknowledged the committed entries,
-//! and on whether it is *waiting* for the commit index, for example to answer a write (`waiting_followers.rs`):
+//! Appends and heartbeats carry the commit index. Entries often follow soon, so a message of its
+//! own is postponed by up to [`COMMIT_DELAY`]. What is sent, and when, depends on whether the
+//! follower has acknowledged the committed entries, and on whether it is *waiting* for the commit
+//! index, for example to answer a write (`waiting_followers.rs`):
 //!
 //! | Has it acknowledged them? | Message        | To a waiting follower | To another follower |
 //! |---------------------------|----------------|-----------------------|---------------------|
 //! | yes                       | commit message | at once               | after the delay     |
 //! | no                        | empty append   | after the delay       | not sent            |
 //!
-//! A commit message has no `prev`, so it is safe only for acknowledged entries: beyond those, the follower might commit entries of
-//! another leader. An empty append is safe, since its check of `prev` proves that the logs match. But it costs a reply, and the
-//! acknowledgement is usually about to arrive, so it is always postponed.
+//! A commit message has no `prev`, so it is safe only for acknowledged entries: beyond those, the
+//! follower might commit entries of another leader. An empty append is safe, since its check of
+//! `prev` proves that the logs match. But it costs a reply, and the acknowledgement is usually
+//! about to arrive, so it is always postponed.
 //!
-//! A follower gets neither message for entries that it has committed by itself (`shared_commit.rs`).
+//! A follower gets neither message for entries that it has committed by itself
+//! (`shared_commit.rs`).
 
 use core::time::Duration;
 
@@ -48,7 +51,8 @@ impl Leader {
             if !follower.linked || progress.sent_commit >= common.commit {
                 continue;
             }
-            let notification = if is_waiting_for_commit(common, peer, progress, self.awaited_by_all) {
+            let notification = if is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
+            {
                 progress.keep_waiting_for(common.commit);
                 notify_waiting_follower(common, peer, progress, header, is_delay_over)
             } else {
@@ -96,7 +100,8 @@ fn notify_other_follower(
 ) -> Notification {
     let Some(commit) = progress.index_for_commit_message(common) else { return Notification::Done };
     if progress.is_held(common.now) {
-        // Entries for this follower are held back briefly (`pacing.rs`), and will carry the commit index.
+        // Entries for this follower are held back briefly (`pacing.rs`), and will carry the commit
+        // index.
         return Notification::Done;
     }
     if !is_delay_over {
@@ -113,7 +118,8 @@ fn send_commit_message(common: &mut Common, peer: &NodeId, progress: &mut Progre
 }
 
 impl Progress {
-    /// Returns the last committed entry that this follower has acknowledged, unless the follower knows that it is committed.
+    /// Returns the last committed entry that this follower has acknowledged, unless the follower
+    /// knows that it is committed.
     #[inline(always)]
     fn index_for_commit_message(&self, common: &Common) -> Option<Index> {
         let commit = common.commit.min(self.matched);
@@ -121,8 +127,8 @@ impl Progress {
         (commit > self.sent_commit).then_some(commit)
     }
 
-    /// Returns the last committed entry that was sent to this follower, unless the follower has acknowledged that entry, or
-    /// knows that it is committed.
+    /// Returns the last committed entry that was sent to this follower, unless the follower has
+    /// acknowledged that entry, or knows that it is committed.
     #[inline(always)]
     pub(super) fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
@@ -131,7 +137,8 @@ impl Progress {
         if index <= self.matched || index <= self.sent_commit {
             return None;
         }
-        // A follower with a full disk may have dropped the entry, so the check of `prev` would fail.
+        // A follower with a full disk may have dropped the entry, so the check of `prev` would
+        // fail.
         if common.peers.full.contains(peer) {
             return None;
         }

@@ -1,10 +1,13 @@
-//! The state that all roles share: term and vote, log, commit index, election timer and outgoing messages.
+//! The state that all roles share: term and vote, log, commit index, election timer and outgoing
+//! messages.
 //!
-//! This is the only file of `raft/` that writes to the store. Each write returns a [`Receipt`]. Whatever
-//! relies on a write, such as a vote or an acknowledgement, is a [`Claim`], and waits in the [`Gate`] until
-//! that receipt is durable. The *hard state* is the current term together with the vote in it.
+//! This is the only file of `raft/` that writes to the store. Each write returns a [`Receipt`].
+//! Whatever relies on a write, such as a vote or an acknowledgement, is a [`Claim`], and waits in
+//! the [`Gate`] until that receipt is durable. The *hard state* is the current term together with
+//! the vote in it.
 //!
-//! A *turn* is one step of the engine: it handles all inputs that have arrived, and then sends its output.
+//! A *turn* is one step of the engine: it handles all inputs that have arrived, and then sends its
+//! output.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -31,7 +34,9 @@ pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
 use crate::store::{Opening, Recalled, Storage};
 use crate::types::Instant;
-use crate::types::{Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, StorageKind, Term};
+use crate::types::{
+    Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, StorageKind, Term,
+};
 
 /// The state of a node that outlasts its changes of role.
 #[derive(Clone, Debug, Hash)]
@@ -80,8 +85,8 @@ pub(super) struct Common {
 pub(super) struct Vote {
     /// The node that got the vote (`votedFor` in the paper).
     candidate: Option<NodeId>,
-    /// The incarnation that got the vote. It is not stored: after a restart the vote still stands, but is not
-    /// granted a second time, even to the same candidate.
+    /// The incarnation that got the vote. It is not stored: after a restart the vote still stands,
+    /// but is not granted a second time, even to the same candidate.
     incarnation: Option<Incarnation>,
     /// The receipt for the last write of the hard state.
     receipt: Receipt,
@@ -92,8 +97,9 @@ pub(super) struct Vote {
 pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
-    /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
-    /// Truncation lowers it. Until this index is applied, the state may be older than before the restart.
+    /// The last entry that was read from the disk at the start, or the end of an installed
+    /// snapshot. Truncation lowers it. Until this index is applied, the state may be older than
+    /// before the restart.
     pub(super) last_restored: Index,
     store: Storage,
     /// The claims whose writes are not durable yet.
@@ -107,17 +113,18 @@ pub(super) struct ElectionState {
     leader_incarnation: Option<Incarnation>,
     /// The last contact with a leader. A restart counts as one; see [`Raft::begin`].
     pub(super) leader_contact: Option<Instant>,
-    /// Since when the log has ended at this index, although the leader has committed more (`contact.rs`).
+    /// Since when the log has ended at this index, although the leader has committed more
+    /// (`contact.rs`).
     pub(super) starved: Option<(Instant, Index)>,
     /// Whether this node may replace a crashed leader before the timer is due.
     pub(super) failover: Failover,
     /// The time at which an election starts.
     pub(super) election_at: Instant,
-    /// Set when this node gave up leadership because it was slow or could not replicate its log. It delays
-    /// its elections until there is a leader again, so that another node can win.
+    /// Set when this node gave up leadership because it was slow or could not replicate its log. It
+    /// delays its elections until there is a leader again, so that another node can win.
     pub(super) steps_aside: bool,
-    /// Set when the timer expires on a node that has links but may not start an election. Only the status reads
-    /// it: no leader has contacted this node in time.
+    /// Set when the timer expires on a node that has links but may not start an election. Only the
+    /// status reads it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
 }
 
@@ -152,8 +159,8 @@ pub(super) struct Answers {
 /// Messages that are sent at the end of the turn.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Outbox {
-    /// The last entry that our log is known to share with the leader's. One acknowledgement for it is sent at
-    /// the end of the turn.
+    /// The last entry that our log is known to share with the leader's. One acknowledgement for it
+    /// is sent at the end of the turn.
     pending_ack: Option<Index>,
     /// The messages that may leave now, each with its receiver.
     pub(super) outgoing: VecDeque<(NodeId, Outgoing)>,
@@ -164,8 +171,8 @@ pub(super) struct Outbox {
 /// A statement that must not take effect before a write is durable.
 #[derive(Clone, Debug, Hash)]
 pub(super) enum Claim {
-    /// A message to a peer, with the incarnation that was linked when the message was queued. By the time of its
-    /// release, another incarnation may be linked.
+    /// A message to a peer, with the incarnation that was linked when the message was queued. By
+    /// the time of its release, another incarnation may be linked.
     ToPeer(NodeId, Option<Incarnation>, DurableMessage),
     /// The vote of a candidate for itself.
     OwnVote(Term),
@@ -215,7 +222,11 @@ impl Common {
             },
             outbox: Outbox { pending_ack: None, outgoing: VecDeque::new(), snapshots: Vec::new() },
             last_round: 0,
-            answers: Answers { reads: Vec::new(), failed_transfers: Vec::new(), changes: Vec::new() },
+            answers: Answers {
+                reads: Vec::new(),
+                failed_transfers: Vec::new(),
+                changes: Vec::new(),
+            },
             preference: Preference::new(settings.leader_priority),
             checkpoints: Checkpoints::default(),
             metrics: Metrics::default(),
@@ -225,8 +236,8 @@ impl Common {
         common
     }
 
-    /// Enters a term that is not lower than the current one, follows `leader` or nobody, and restarts the
-    /// election timer.
+    /// Enters a term that is not lower than the current one, follows `leader` or nobody, and
+    /// restarts the election timer.
     pub(super) fn enter_term(&mut self, term: Term, leader: Option<NodeId>) {
         assert!(term >= self.term, "terms never go back");
         if term == self.term
@@ -273,12 +284,12 @@ impl Common {
         self.outbox.pending_ack = None;
     }
 
-    /// Records the incarnation of a peer whose link has come up. If the peer has the node id of the leader
-    /// but another incarnation, it is not the leader, and this node no longer knows one.
+    /// Records the incarnation of a peer whose link has come up. If the peer has the node id of the
+    /// leader but another incarnation, it is not the leader, and this node no longer knows one.
     pub(super) fn set_peer_incarnation(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.peers.links.insert(peer.clone(), incarnation);
-        let replaces_leader =
-            self.leader.as_ref() == Some(peer) && self.election.leader_incarnation != Some(incarnation);
+        let replaces_leader = self.leader.as_ref() == Some(peer)
+            && self.election.leader_incarnation != Some(incarnation);
         mutate!(replaces_leader, AnotherLifeLeads => false);
         if replaces_leader {
             self.leader = None;
@@ -308,8 +319,9 @@ impl Common {
         self.disk.store.durable().covers(&self.vote.receipt)
     }
 
-    /// Returns `true` if the vote of this term is free, or was given to this incarnation. Two processes
-    /// with the same node id are two candidates, since both may believe that they are admitted.
+    /// Returns `true` if the vote of this term is free, or was given to this incarnation. Two
+    /// processes with the same node id are two candidates, since both may believe that they are
+    /// admitted.
     pub(super) fn may_vote_for(&self, candidate: &NodeId, incarnation: Incarnation) -> bool {
         let Some(vote) = &self.vote.candidate else { return true };
         let is_same = vote == candidate && self.vote.incarnation == Some(incarnation);
@@ -319,7 +331,8 @@ impl Common {
 
     /// Returns `true` if this process has voted for itself in the current term.
     pub(super) fn has_voted_for_itself(&self) -> bool {
-        self.vote.candidate.as_ref() == Some(&self.id) && self.vote.incarnation == Some(self.incarnation)
+        self.vote.candidate.as_ref() == Some(&self.id)
+            && self.vote.incarnation == Some(self.incarnation)
     }
 
     /// Enters the next term and votes for this node. The vote counts once it is durable.
@@ -368,12 +381,15 @@ impl Common {
         index
     }
 
-    /// Removes the entries after an index, and stores that. Configurations among them are no longer in
-    /// force.
+    /// Removes the entries after an index, and stores that. Configurations among them are no longer
+    /// in force.
     pub(super) fn truncate_after(&mut self, index: Index) {
         assert!(index >= self.commit, "what is committed is never given up");
         self.truncate_in_memory(index);
-        debug_assert!(self.commit <= self.log.last().index, "truncation keeps all committed entries");
+        debug_assert!(
+            self.commit <= self.log.last().index,
+            "truncation keeps all committed entries"
+        );
         // A pending acknowledgement may include removed entries.
         self.outbox.pending_ack = self.outbox.pending_ack.map(|matched| matched.min(index));
         self.durables.forget();
@@ -402,7 +418,8 @@ impl Common {
         }
         let base = self.log.base().index;
         // Of the compacted configurations, the last one is still in force at the start of the log.
-        let compacted = self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
+        let compacted =
+            self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
         self.known.memberships.drain(..compacted.saturating_sub(1));
         debug_assert!(
             compacted == 0 || self.configuration_at(base).is_some(),
@@ -411,7 +428,8 @@ impl Common {
         debug_assert!(base <= self.commit, "only committed entries are compacted");
     }
 
-    /// Replaces the log by a snapshot, and acknowledges its last entry. The snapshot must be durable, and newer than our commit index.
+    /// Replaces the log by a snapshot, and acknowledges its last entry. The snapshot must be
+    /// durable, and newer than our commit index.
     pub(super) fn install(&mut self, base: Base) {
         let last = base.last;
         let is_newer = last.index > self.commit;
@@ -443,13 +461,15 @@ impl Common {
         debug_assert!(self.commit <= self.log.last().index, "the commit index is within the log");
     }
 
-    /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after the
-    /// genesis (the first entry, which names the cluster), or the genesis is known to be committed.
+    /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after
+    /// the genesis (the first entry, which names the cluster), or the genesis is known to be
+    /// committed.
     pub(super) fn is_bootstrapped(&self) -> bool {
         self.log.has_non_genesis_entry() || self.commit > Index(0)
     }
 
-    /// Sends a leader message that carries no entries. Like all leader messages, it need not wait for the disk.
+    /// Sends a leader message that carries no entries. Like all leader messages, it need not wait
+    /// for the disk.
     pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
         let entry_count = 0;
         self.send(to.clone(), Outgoing::LeaderMessage(message, entry_count));
@@ -478,15 +498,16 @@ impl Common {
         self.hold_until(self.disk.log_receipt.clone(), claim);
     }
 
-    /// Records that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
-    /// the turn.
+    /// Records that our log equals the leader's up to this entry. One acknowledgement is sent at
+    /// the end of the turn.
     pub(super) fn set_pending_ack(&mut self, matched: Index) {
         debug_assert!(matched <= self.log.last().index, "only entries of the log are acknowledged");
         self.outbox.pending_ack = self.outbox.pending_ack.max(Some(matched));
     }
 
-    /// Sends the pending acknowledgement once the log is durable. If a node installs a snapshot while it
-    /// knows no leader, the acknowledgement stays pending until it follows the leader of its term.
+    /// Sends the pending acknowledgement once the log is durable. If a node installs a snapshot
+    /// while it knows no leader, the acknowledgement stays pending until it follows the leader of
+    /// its term.
     pub(super) fn send_ack_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
             if self.outbox.pending_ack.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
@@ -501,8 +522,8 @@ impl Common {
             self.hold_until(self.disk.store.opened(), claim);
             return;
         }
-        // An acknowledgement without new entries still states that this node has entered the term, so term
-        // and vote must be durable, too.
+        // An acknowledgement without new entries still states that this node has entered the term,
+        // so term and vote must be durable, too.
         self.hold_until(self.disk.log_receipt.and(&self.vote.receipt), claim);
     }
 
@@ -570,13 +591,17 @@ impl Common {
         self.disk.store.deadline()
     }
 
-    fn open(&mut self, opening: &mut Opening, base: Option<Base>) -> Option<Result<Recalled, String>> {
+    fn open(
+        &mut self,
+        opening: &mut Opening,
+        base: Option<Base>,
+    ) -> Option<Result<Recalled, String>> {
         let recalled = self.disk.store.open(opening)?;
         Some(self.recall(recalled, base))
     }
 
-    /// Restores incarnation, hard state and log from what an earlier process run has stored. `base` is the
-    /// snapshot that the log follows.
+    /// Restores incarnation, hard state and log from what an earlier process run has stored. `base`
+    /// is the snapshot that the log follows.
     fn recall(&mut self, mut recalled: Recalled, base: Option<Base>) -> Result<Recalled, String> {
         self.incarnation = recalled.incarnation;
         self.update_voter_status();
@@ -585,7 +610,8 @@ impl Common {
         if self.vote.candidate.is_some() && is(Mutant::BallotNotRecalled) {
             self.vote.candidate = None;
         }
-        let entries = recalled.take_log(base.as_ref().map(|base| (base.last, base.genesis.cluster)))?;
+        let entries =
+            recalled.take_log(base.as_ref().map(|base| (base.last, base.genesis.cluster)))?;
         if let Some(base) = base {
             self.start_after(base);
         }
@@ -614,7 +640,9 @@ impl Common {
         let first = base.index.0 + 1;
         let entries = self.log.entries(Index(first)).cloned();
         durable_records.extend(
-            (first..).zip(entries).map(|(index, bytes)| Record::Entry { index: Index(index), bytes }),
+            (first..)
+                .zip(entries)
+                .map(|(index, bytes)| Record::Entry { index: Index(index), bytes }),
         );
         durable_records
     }
@@ -628,8 +656,8 @@ impl Common {
 
 /// The storage functions for the engine.
 impl Raft {
-    /// Takes over the state from opened storage, before the timers start. `None` means that the storage is
-    /// not open yet. An error describes content that no run can have written.
+    /// Takes over the state from opened storage, before the timers start. `None` means that the
+    /// storage is not open yet. An error describes content that no run can have written.
     pub(crate) fn open(
         &mut self,
         opening: &mut Opening,
@@ -656,15 +684,17 @@ impl Raft {
         self.common.disk.log_receipt.clone()
     }
 
-    /// Drops the acknowledgement of a snapshot that came from an observer's feed, unless a leader is known. No leader has asked for it, and a
-    /// leader that got it later would send all entries after that snapshot again.
+    /// Drops the acknowledgement of a snapshot that came from an observer's feed, unless a leader
+    /// is known. No leader has asked for it, and a leader that got it later would send all entries
+    /// after that snapshot again.
     pub(crate) fn drop_ack_if_no_leader(&mut self) {
         if self.common.leader.is_none() {
             self.common.outbox.pending_ack = None;
         }
     }
 
-    /// Returns `true` if the log in memory has all entries after the durable snapshot. Otherwise only the disk has some of them.
+    /// Returns `true` if the log in memory has all entries after the durable snapshot. Otherwise
+    /// only the disk has some of them.
     pub(crate) fn can_rewrite_log(&self) -> bool {
         let is_complete = self.common.log.base().index <= self.store().durable_snapshot().index;
         mutate!(is_complete, RewritesShortenedLog => true);

@@ -1,6 +1,7 @@
 //! The configurations in the log, and the role of this node in the one that is in force.
 //!
-//! A configuration is in force as soon as its entry is in the log, committed or not (dissertation, 4.1).
+//! A configuration is in force as soon as its entry is in the log, committed or not (dissertation,
+//! 4.1).
 
 use alloc::vec::Vec;
 
@@ -16,8 +17,8 @@ pub(super) struct KnownMembers {
     /// All configurations in the log, and the last one before its start. The last one is in force,
     /// committed or not.
     pub(super) memberships: Vec<(EntryId, Membership)>,
-    /// The initial members from the options; this node is one of them unless it uses discovery. They count as
-    /// long as the log is empty.
+    /// The initial members from the options; this node is one of them unless it uses discovery.
+    /// They count as long as the log is empty.
     initial: Vec<NodeId>,
     /// The addresses of the other initial members, from the options.
     pub(super) listed: Vec<(NodeId, Address)>,
@@ -29,7 +30,8 @@ pub(super) struct KnownMembers {
     own_role: OwnRole,
 }
 
-/// The role of this node in the configuration that is in force. [`Common::update_voter_status`] updates it.
+/// The role of this node in the configuration that is in force. [`Common::update_voter_status`]
+/// updates it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct OwnRole {
     is_voter: bool,
@@ -71,7 +73,8 @@ impl Common {
         self.known.memberships.last().is_some_and(|(entry, _)| entry.index >= index)
     }
 
-    /// Updates the cached role. Call this after each change of the configurations or of the own incarnation.
+    /// Updates the cached role. Call this after each change of the configurations or of the own
+    /// incarnation.
     pub(super) fn update_voter_status(&mut self) {
         self.known.own_role = self.compute_own_role();
     }
@@ -90,7 +93,11 @@ impl Common {
     }
 
     fn own_role(&self) -> OwnRole {
-        debug_assert_eq!(self.known.own_role, self.compute_own_role(), "the members have changed unnoticed");
+        debug_assert_eq!(
+            self.known.own_role,
+            self.compute_own_role(),
+            "the members have changed unnoticed"
+        );
         self.known.own_role
     }
 
@@ -107,19 +114,20 @@ impl Common {
         }
     }
 
-    /// Returns the latest configuration that is known to be committed, and all later ones, since a leader may
-    /// truncate any uncommitted configuration.
+    /// Returns the latest configuration that is known to be committed, and all later ones, since a
+    /// leader may truncate any uncommitted configuration.
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
         let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
         let committed_position = self.known.memberships.iter().rposition(is_committed).unwrap_or(0);
         mutate!(committed_position, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
-        let by_name = self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
+        let by_name =
+            self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
         let seats = self.known.memberships[committed_position..].iter();
         seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
     }
 
-    /// Drops the priority, address and version of each node that is neither linked nor a possible member. With discovery, each
-    /// new replica has a new id.
+    /// Drops the priority, address and version of each node that is neither linked nor a possible
+    /// member. With discovery, each new replica has a new id.
     pub(super) fn forget_former_members(&mut self) {
         let possible: Vec<Configuration<'_>> = self.possible_configurations().collect();
         let is_former = |id: &&NodeId| {
@@ -169,7 +177,12 @@ mod tests {
             run_command(&mut world, command);
         }
         for node in ["n1", "n2"] {
-            let common = &world.engine(node).and_then(|engine| engine.consensus()).expect("it runs").0.common;
+            let common = &world
+                .engine(node)
+                .and_then(|engine| engine.consensus())
+                .expect("it runs")
+                .0
+                .common;
             let knows = |name| {
                 let id = &crate::testkit::id(name);
                 let Common { peers, known, preference, .. } = common;

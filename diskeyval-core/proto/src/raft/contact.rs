@@ -1,11 +1,14 @@
-//! For how long a node has been out of contact with its cluster: a follower with a leader, and a leader with a majority.
+//! For how long a node has been out of contact with its cluster: a follower with a leader, and a
+//! leader with a majority.
 //!
-//! The engine sends remote clients to other nodes by this time. Patience (`patience.rs`) has no part in it: the cluster may well be
-//! alive, but a client loses nothing by asking elsewhere. The time for which this process has stood still does not count, or every
-//! stall would send all clients away.
+//! The engine sends remote clients to other nodes by this time. Patience (`patience.rs`) has no
+//! part in it: the cluster may well be alive, but a client loses nothing by asking elsewhere. The
+//! time for which this process has stood still does not count, or every stall would send all
+//! clients away.
 //!
-//! Hearing a leader counts only for a follower that can serve. It cannot while it waits for its disk to store the term, nor while it
-//! is *starved*: the leader has committed entries that this follower does not get, since its disk is full or its window is used up.
+//! Hearing a leader counts only for a follower that can serve. It cannot while it waits for its
+//! disk to store the term, nor while it is *starved*: the leader has committed entries that this
+//! follower does not get, since its disk is full or its window is used up.
 
 use core::time::Duration;
 

@@ -8,31 +8,37 @@ use crate::types::{
 };
 
 impl Raft {
-    /// Stores a genesis with these voters, in a new term. An ordinary election follows: nodes with empty logs vote for a candidate
-    /// that has a genesis, and the leader repeats it in its own term.
+    /// Stores a genesis with these voters, in a new term. An ordinary election follows: nodes with
+    /// empty logs vote for a candidate that has a genesis, and the leader repeats it in its own
+    /// term.
     pub(crate) fn bootstrap(&mut self, voters: Vec<Seat>) {
         assert!(self.common.log.genesis().is_none(), "only a node without a log founds");
         self.transition(Transition::Follow(self.common.term.next(), None));
         let common = &mut self.common;
         debug_assert_eq!(common.log.last().index, Index(0), "the genesis is the first entry");
         let cluster = ClusterId(common.prng.next_u128());
-        let genesis = Genesis { cluster, storage: common.storage(), members: Membership::of(voters) };
+        let genesis =
+            Genesis { cluster, storage: common.storage(), members: Membership::of(voters) };
         common.push(Entry::new(common.term, Payload::Genesis(genesis)));
         common.reset_election_timer();
     }
 
     /// Returns the members if this node leads and can begin a membership change at once.
     pub(crate) fn members_to_change(&self) -> Option<&Membership> {
-        let (Role::Leader(leader), Configuration::Seats(entry, members)) = (&self.role, self.configuration())
+        let (Role::Leader(leader), Configuration::Seats(entry, members)) =
+            (&self.role, self.configuration())
         else {
             return None;
         };
-        let is_settled = entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
-        let may_begin = leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
+        let is_settled =
+            entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
+        let may_begin =
+            leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
         (is_settled && may_begin && self.common.log.has_non_genesis_entry()).then_some(members)
     }
 
-    /// Returns `true` if this node leads, and the admitted process of a member is linked and has caught up.
+    /// Returns `true` if this node leads, and the admitted process of a member is linked and has
+    /// caught up.
     pub(crate) fn is_ready_to_vote(&self, seat: &Seat) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_ready_to_vote(&self.common, seat))
     }
@@ -48,7 +54,8 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(from)
         {
-            follower.progress.receiving_reports = follower.progress.receiving_reports.wrapping_add(1);
+            follower.progress.receiving_reports =
+                follower.progress.receiving_reports.wrapping_add(1);
         }
     }
 

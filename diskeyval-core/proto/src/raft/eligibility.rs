@@ -5,8 +5,8 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Configuration, EntryId};
 
 impl Common {
-    /// Returns `true` if this node may start an election: it is a voter in its own configuration, or the
-    /// log is empty and bootstrapping is allowed.
+    /// Returns `true` if this node may start an election: it is a voter in its own configuration,
+    /// or the log is empty and bootstrapping is allowed.
     pub(super) fn may_campaign(&self) -> bool {
         let configuration = self.configuration();
         if let Configuration::Seats(_, members) = configuration
@@ -16,13 +16,13 @@ impl Common {
         {
             return true;
         }
-        let is_voter =
-            configuration.is_admitted_voter(&self.id, self.incarnation) || self.may_still_be_needed();
+        let is_voter = configuration.is_admitted_voter(&self.id, self.incarnation)
+            || self.may_still_be_needed();
         is_voter && self.may_vote_by_name()
     }
 
-    /// Returns `true` if an entry that is not known to be committed removes this node. It may be the only
-    /// node with that entry, and then the others can elect no other leader.
+    /// Returns `true` if an entry that is not known to be committed removes this node. It may be
+    /// the only node with that entry, and then the others can elect no other leader.
     pub(super) fn may_still_be_needed(&self) -> bool {
         let [.., (previous_entry, previous), (entry, members)] = &self.known.memberships[..] else {
             return false;
@@ -30,19 +30,21 @@ impl Common {
         let is_removed = members.seat(&self.id).is_none();
         is_removed
             && entry.index > self.commit
-            && Configuration::Seats(*previous_entry, previous).is_admitted_voter(&self.id, self.incarnation)
+            && Configuration::Seats(*previous_entry, previous)
+                .is_admitted_voter(&self.id, self.incarnation)
     }
 
-    /// Returns `true` if this node may vote. As long as the log is empty, members count by their node id
-    /// alone, and voting is only allowed while bootstrapping is.
+    /// Returns `true` if this node may vote. As long as the log is empty, members count by their
+    /// node id alone, and voting is only allowed while bootstrapping is.
     fn may_vote_by_name(&self) -> bool {
         let may_vote = !self.known.memberships.is_empty() || self.known.may_bootstrap;
         mutate!(may_vote, VotesByNameUnasked => true);
         may_vote
     }
 
-    /// Returns `true` if this node may vote for a candidate with this configuration. A candidate with a genesis counts the
-    /// vote only if its log admits this very process, and an admitted node may be needed before it has received an entry.
+    /// Returns `true` if this node may vote for a candidate with this configuration. A candidate
+    /// with a genesis counts the vote only if its log admits this very process, and an admitted
+    /// node may be needed before it has received an entry.
     pub(super) fn may_vote_with(&self, candidate_configuration: EntryId) -> bool {
         let has_genesis = candidate_configuration != EntryId::default();
         mutate!(has_genesis, EmptyVoterAbstains => false);

@@ -1,22 +1,27 @@
-//! Fast failover: a crashed leader is replaced when its connections close, without an election timeout.
+//! Fast failover: a crashed leader is replaced when its connections close, without an election
+//! timeout.
 //!
-//! A follower is *loyal*: it refuses other candidates for an election timeout after a contact with its leader.
-//! Only lease reads rely on that for safety (`lease.rs`). For all else, loyalty only prevents needless elections.
+//! A follower is *loyal*: it refuses other candidates for an election timeout after a contact with
+//! its leader. Only lease reads rely on that for safety (`lease.rs`). For all else, loyalty only
+//! prevents needless elections.
 //!
-//! 1. A node that uses no lease reads declares that on each new link. A leader's message over a link without that declaration
-//!    *binds* the follower for an election timeout, and so does a restart. Nothing shortens that promise.
-//! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until a leader contacts it again.
+//! 1. A node that uses no lease reads declares that on each new link. A leader's message over a
+//!    link without that declaration *binds* the follower for an election timeout, and so does a
+//!    restart. Nothing shortens that promise.
+//! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until a
+//!    leader contacts it again.
 //! 3. A released node grants pre-votes and votes although its last contact with a leader is recent.
-//! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later, or have longer logs. A new term
-//!    or the election timer ends the turns. Granting a pre-vote pauses them, and so does a pre-vote that came just before the
-//!    release.
-//! 5. A bound voter begins its turns when its promise ends. It does not wait for its election timer, which patience may have
-//!    made long.
+//! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later,
+//!    or have longer logs. A new term or the election timer ends the turns. Granting a pre-vote
+//!    pauses them, and so does a pre-vote that came just before the release.
+//! 5. A bound voter begins its turns when its promise ends. It does not wait for its election
+//!    timer, which patience may have made long.
 //!
-//! A released node stays a follower of its leader until a majority is released, too. So a single broken link changes nothing else.
+//! A released node stays a follower of its leader until a majority is released, too. So a single
+//! broken link changes nothing else.
 //!
-//! Forgetting the leader instead would also relax the rules for accepted senders, and would report a lost
-//! leader for each broken connection.
+//! Forgetting the leader instead would also relax the rules for accepted senders, and would report
+//! a lost leader for each broken connection.
 
 use core::cmp::Reverse;
 use core::time::Duration;
@@ -36,15 +41,16 @@ const TURNS_PER_HEARTBEAT: u32 = 10;
 pub(super) struct Failover {
     /// The last contact on which a lease may rely.
     pub(super) promised_at: Option<Instant>,
-    /// Set when the link to the leader breaks and no promise binds this node (rule 2). Any contact with a
-    /// leader clears it.
+    /// Set when the link to the leader breaks and no promise binds this node (rule 2). Any contact
+    /// with a leader clears it.
     pub(super) is_released: bool,
-    /// When loyalty alone last made this node refuse a pre-vote. The other node may win without it, or asks again.
+    /// When loyalty alone last made this node refuse a pre-vote. The other node may win without it,
+    /// or asks again.
     pub(super) refused_at: Option<Instant>,
 }
 
-/// The times at which a voter that has lost its leader asks for pre-votes. The voters take turns, so that they do not split
-/// the vote.
+/// The times at which a voter that has lost its leader asks for pre-votes. The voters take turns,
+/// so that they do not split the vote.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct FailoverTurns {
     /// When this node asks for pre-votes next.
@@ -68,16 +74,18 @@ impl Common {
         }
     }
 
-    /// Returns how long a voter leaves the election to another node. The vote request of that node takes a round trip. Only the
-    /// election timeout is known to be longer than that.
+    /// Returns how long a voter leaves the election to another node. The vote request of that node
+    /// takes a round trip. Only the election timeout is known to be longer than that.
     fn pause_for_other(&self) -> Duration {
         self.settings.election_timeout / 3
     }
 
-    /// Returns the turns of this voter, which share the time from `earliest` on with those of the other voters.
+    /// Returns the turns of this voter, which share the time from `earliest` on with those of the
+    /// other voters.
     fn plan_turns(&self, lost_leader: &NodeId, earliest: Instant) -> FailoverTurns {
         let own_rank = self.rank(&self.id);
-        let others = self.configuration().names().filter(|id| *id != lost_leader && **id != self.id);
+        let others =
+            self.configuration().names().filter(|id| *id != lost_leader && **id != self.id);
         let mut voters_before = 0;
         let mut voters = 1;
         for id in others {
@@ -88,7 +96,11 @@ impl Common {
         let refused_at = self.election.failover.refused_at;
         mutate!(refused_at, LateVoterCompetes => None);
         let begin = refused_at.map_or(earliest, |at| earliest.max(at + self.pause_for_other()));
-        FailoverTurns { next_at: begin + turn * voters_before, period: turn * voters, pre_vote: None }
+        FailoverTurns {
+            next_at: begin + turn * voters_before,
+            period: turn * voters,
+            pre_vote: None,
+        }
     }
 
     /// Returns the position of a voter in the order of turns: preferred leaders come first.
@@ -190,16 +202,20 @@ impl Raft {
         )
     }
 
-    /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant each other's pre-votes, only
-    /// the first in the order of turns goes on, since both would split the vote.
+    /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant
+    /// each other's pre-votes, only the first in the order of turns goes on, since both would split
+    /// the vote.
     pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
         let Some(turns) = &mut self.failover_turns else { return };
         let common = &self.common;
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
             turns.pre_vote = None;
         }
-        let pause =
-            if turns.pre_vote.is_some() { common.settings.heartbeat } else { common.pause_for_other() };
+        let pause = if turns.pre_vote.is_some() {
+            common.settings.heartbeat
+        } else {
+            common.pause_for_other()
+        };
         mutate!(pause, GivesWayForAHeartbeat => common.settings.heartbeat);
         turns.next_at = common.now + pause;
     }

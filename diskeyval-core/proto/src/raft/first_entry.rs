@@ -1,7 +1,7 @@
 //! The entry with which a leader begins its term.
 //!
-//! Usually that is Raft's no-op. In a new cluster it is the *genesis*, which names the cluster and its first
-//! members. No other kind of entry may follow a genesis until that is committed:
+//! Usually that is Raft's no-op. In a new cluster it is the *genesis*, which names the cluster and
+//! its first members. No other kind of entry may follow a genesis until that is committed:
 //!
 //! ```text
 //! term 1: genesis    the leader fails before the commit
@@ -16,7 +16,8 @@ use crate::raft::leader::Leader;
 use crate::types::{ClusterId, Genesis, Membership, NodeId, Payload, Seat};
 
 impl Leader {
-    /// Appends the first entry of this term: a no-op, or the genesis while the log has no other kind of entry.
+    /// Appends the first entry of this term: a no-op, or the genesis while the log has no other
+    /// kind of entry.
     pub(super) fn append_first_entry(&mut self, common: &mut Common) {
         if common.log.has_non_genesis_entry() && is(Mutant::NoOpeningEntry) {
             return;
@@ -24,21 +25,26 @@ impl Leader {
         let payload = if common.log.has_non_genesis_entry() {
             Payload::Noop
         } else {
-            // The genesis of an earlier leader may be uncommitted. Only an entry of this term can commit it, so
-            // it is repeated.
+            // The genesis of an earlier leader may be uncommitted. Only an entry of this term can
+            // commit it, so it is repeated.
             let genesis = common.log.genesis().cloned();
             Payload::Genesis(genesis.unwrap_or_else(|| new_genesis(common)))
         };
         self.append(common, payload);
         debug_assert_eq!(common.log.last().index, self.first_index, "a term begins with one entry");
-        debug_assert_eq!(common.log.last().term, common.term, "a leader's log ends in its own term");
+        debug_assert_eq!(
+            common.log.last().term,
+            common.term,
+            "a leader's log ends in its own term"
+        );
     }
 
-    /// Returns `true` if ordinary entries may be appended: the log has an entry that is not a genesis, and this leader is
-    /// still a voter.
+    /// Returns `true` if ordinary entries may be appended: the log has an entry that is not a
+    /// genesis, and this leader is still a voter.
     #[inline]
     pub(super) fn may_append(&self, common: &Common) -> bool {
-        // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then, nothing else is appended.
+        // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then,
+        // nothing else is appended.
         common.log.has_non_genesis_entry() && common.is_voter()
     }
 }
@@ -48,9 +54,13 @@ fn new_genesis(common: &mut Common) -> Genesis {
     let cluster = ClusterId(common.prng.next_u128());
     let configuration = common.configuration();
     let seat = |id: &NodeId| {
-        let incarnation =
-            if *id == common.id { Some(common.incarnation) } else { common.peers.links.get(id).copied() };
-        let listed = common.known.listed.iter().find(|(listed, _)| listed == id).map(|(_, address)| address);
+        let incarnation = if *id == common.id {
+            Some(common.incarnation)
+        } else {
+            common.peers.links.get(id).copied()
+        };
+        let listed =
+            common.known.listed.iter().find(|(listed, _)| listed == id).map(|(_, address)| address);
         let address = common.known.announced.get(id).or(listed).cloned();
         Seat { id: id.clone(), bound: incarnation, address }
     };

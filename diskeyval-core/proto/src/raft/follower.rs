@@ -1,12 +1,14 @@
-//! How a node answers a leader and a candidate. These rules hold in every role: a node that accepts a
-//! message from a leader of its own or a higher term becomes a follower.
+//! How a node answers a leader and a candidate. These rules hold in every role: a node that accepts
+//! a message from a leader of its own or a higher term becomes a follower.
 
 use alloc::vec::Vec;
 
 use super::{Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
-use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest, has_stored};
+use crate::raft::message::{
+    Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest, has_stored,
+};
 use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{
     CloseReason, ClusterId, Entry, EntryId, Fault, Incarnation, Index, NodeId, Payload, Term,
@@ -22,7 +24,8 @@ pub(super) enum Acceptance {
     Follow(Transition),
 }
 
-/// Checks whether to accept a message from a leader. An error means that the sender violated the protocol.
+/// Checks whether to accept a message from a leader. An error means that the sender violated the
+/// protocol.
 pub(super) fn check_leader_message(
     common: &mut Common,
     from: &NodeId,
@@ -44,10 +47,11 @@ pub(super) fn check_leader_message(
         LeaderMessage::Stored { .. } if !has_stored(common.peers.versions.get(from)) => {
             return Err(CloseReason::Malformed);
         }
-        LeaderMessage::Commit { .. } | LeaderMessage::Stored { .. } | LeaderMessage::TimeoutNow { .. } => {
-            EntryId::default()
-        }
-        // Only a damaged node receives reset permissions, and this node does not present itself as one.
+        LeaderMessage::Commit { .. }
+        | LeaderMessage::Stored { .. }
+        | LeaderMessage::TimeoutNow { .. } => EntryId::default(),
+        // Only a damaged node receives reset permissions, and this node does not present itself as
+        // one.
         LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
     let is_our_leader = term == common.term && common.leader.as_ref() == Some(from);
@@ -72,8 +76,8 @@ pub(super) fn check_leader_message(
         check_log_id(common, append.log, append.term)?;
     }
     if let LeaderMessage::Snapshot(chunk) = message {
-        let is_plausible =
-            (Index(1)..=Index::MAX_VALID).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
+        let is_plausible = (Index(1)..=Index::MAX_VALID).contains(&chunk.last.index)
+            && chunk.last.term <= chunk.term;
         if !is_plausible || chunk.offset.checked_add(chunk.bytes.len() as u64).is_none() {
             return Err(CloseReason::Malformed);
         }
@@ -125,21 +129,22 @@ fn check_log_id(common: &mut Common, log: ClusterId, term: Term) -> Result<(), C
     if common.is_bootstrapped() || term <= common.log.last().term {
         return Err(CloseReason::OtherCluster { theirs: log, ours: own });
     }
-    // Entries of the other bootstrap may have the same index and term, so the whole log is in conflict.
+    // Entries of the other bootstrap may have the same index and term, so the whole log is in
+    // conflict.
     common.truncate_after(Index(0));
     Ok(())
 }
 
-/// Appends the leader's entries if the log contains their predecessor, and otherwise replies with a conflict
-/// (Raft, 5.3).
+/// Appends the leader's entries if the log contains their predecessor, and otherwise replies with a
+/// conflict (Raft, 5.3).
 fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entries: Vec<Entry>) {
     let mut index = append.prev.index;
     let base = common.log.base();
     let is_compacted = index < base.index;
     mutate!(is_compacted, ReleasedIsTermZero => false);
     if is_compacted {
-        // Compacted entries are committed, so every leader has them. Only the entries after them are
-        // compared.
+        // Compacted entries are committed, so every leader has them. Only the entries after them
+        // are compared.
         let compacted = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
         match entries.get(compacted - 1) {
             None => {
@@ -155,11 +160,13 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         entries.drain(..compacted);
         index = base.index;
     } else if !common.log.holds(append.prev) {
-        // The leader cannot have entries of a higher term at or before that index, so the hint leaves them
-        // out.
-        let below = EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
+        // The leader cannot have entries of a higher term at or before that index, so the hint
+        // leaves them out.
+        let below =
+            EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
         let hint = common.log.last_possible_match(below);
-        let conflict = DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
+        let conflict =
+            DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
         common.send_durable_message(from, conflict);
         return;
     }
@@ -177,8 +184,8 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: index });
                 return;
             }
-            // The rest of the disk is reserved for entries of the protocol itself. The leader sends the
-            // writes again.
+            // The rest of the disk is reserved for entries of the protocol itself. The leader sends
+            // the writes again.
             _ if entry.payload.is_write() && !common.has_room(entry.bytes.len()) => {
                 index = Index(index.0 - 1);
                 break;
@@ -195,7 +202,8 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         debug_assert!(index > common.commit, "no committed entry is replaced");
         common.push(entry);
     }
-    // Acknowledge only entries that this message has confirmed. Later ones may come from another leader.
+    // Acknowledge only entries that this message has confirmed. Later ones may come from another
+    // leader.
     common.set_pending_ack(index);
     common.raise_commit(append.commit.min(index));
 }
@@ -218,10 +226,14 @@ fn is_well_formed(append: &Append, entries: &[Entry]) -> bool {
         | Payload::Tick(_) => true,
     });
     let begins_with_genesis = match entries.first() {
-        Some(first) if append.prev.index == Index(0) => matches!(first.payload, Payload::Genesis(_)),
+        Some(first) if append.prev.index == Index(0) => {
+            matches!(first.payload, Payload::Genesis(_))
+        }
         Some(_) | None => true,
     };
-    ids_agree && begins_with_genesis && (append.prev.index > Index(0) || append.prev == EntryId::default())
+    ids_agree
+        && begins_with_genesis
+        && (append.prev.index > Index(0) || append.prev == EntryId::default())
 }
 
 /// Takes the commit index and the hash verdict of a heartbeat, and confirms its round.
@@ -232,7 +244,8 @@ fn confirm_heartbeat(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) 
         return;
     }
     let compared = common.checkpoints.at(heartbeat.compare_at).map(|own| (own.at, own.hash));
-    let confirmed = DurableMessage::Confirmed { term: common.term, round: heartbeat.round, compared };
+    let confirmed =
+        DurableMessage::Confirmed { term: common.term, round: heartbeat.round, compared };
     common.send_durable_message(from, confirmed);
 }
 
@@ -285,7 +298,12 @@ pub(super) fn screen_vote_request(
 }
 
 /// Answers a request for a vote, after this node has entered its term.
-pub(super) fn vote(common: &mut Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) {
+pub(super) fn vote(
+    common: &mut Common,
+    from: &NodeId,
+    incarnation: Incarnation,
+    request: &VoteRequest,
+) {
     debug_assert!(request.term <= common.term, "a node enters a term before it votes in it");
     let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
     if granted {
@@ -303,13 +321,19 @@ fn is_eligible(common: &Common, request: &VoteRequest) -> bool {
 }
 
 /// Returns `true` if this node's vote in the requested term is still free for the candidate.
-fn may_pre_vote(common: &Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) -> bool {
+fn may_pre_vote(
+    common: &Common,
+    from: &NodeId,
+    incarnation: Incarnation,
+    request: &VoteRequest,
+) -> bool {
     request.term > common.term || common.may_vote_for(from, incarnation)
 }
 
 fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
     let term = if granted { request.term } else { common.term };
-    common.send_durable_message(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
+    common
+        .send_durable_message(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
 }
 
 /// The tests go through a complete decision table for votes.
@@ -348,7 +372,8 @@ mod tests {
             handed_over,
             configuration: EntryId::default(),
         };
-        let asked = raft.receive(&id(from), Received::DurableMessage(DurableMessage::VoteRequest(request)));
+        let asked =
+            raft.receive(&id(from), Received::DurableMessage(DurableMessage::VoteRequest(request)));
         assert_eq!(asked, Ok(()));
         while raft.settle() {}
         let replies: Vec<_> = raft.take_outgoing().collect();
@@ -369,8 +394,10 @@ mod tests {
             compare_at: Index(0),
             verdict: None,
         };
-        let heard =
-            raft.receive(&id(from), Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), Vec::new()));
+        let heard = raft.receive(
+            &id(from),
+            Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), Vec::new()),
+        );
         assert_eq!(heard, Ok(()));
         while raft.settle() {}
         raft.take_outgoing().for_each(drop);
@@ -402,7 +429,8 @@ mod tests {
             let expected = relation > 0 && free && (!leader || handed_over);
             assert_eq!(
                 granted, expected,
-                "pre={pre} relation={relation} vote={vote} leader={leader} handed_over={handed_over}"
+                "pre={pre} relation={relation} vote={vote} leader={leader} \
+                 handed_over={handed_over}"
             );
             let moved = raft.term() > Term(mine);
             assert_eq!(
@@ -421,8 +449,8 @@ mod tests {
         assert_eq!(raft.term(), Term(3));
     }
 
-    /// A vote belongs to one incarnation: two processes with the same node id may be candidates in one
-    /// term.
+    /// A vote belongs to one incarnation: two processes with the same node id may be candidates in
+    /// one term.
     #[test]
     fn a_vote_does_not_count_for_the_next_incarnation() {
         let mut raft = voter();

@@ -11,22 +11,27 @@ impl Raft {
     pub(crate) fn sent_commits(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
-        followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
-            let common = &self.common;
-            let is_waiting = progress.awaited > progress.sent_commit;
-            let owed = match progress.prev_for_empty_append(common, peer) {
-                Some(prev) if is_waiting => prev.index,
-                _ if progress.is_held(common.now) => progress.sent_commit,
-                _ => progress.matched.min(common.commit),
-            };
-            (peer, progress.sent_commit, owed)
-        })
+        followers.filter(|(_, follower)| follower.linked).map(
+            |(peer, Follower { progress, .. })| {
+                let common = &self.common;
+                let is_waiting = progress.awaited > progress.sent_commit;
+                let owed = match progress.prev_for_empty_append(common, peer) {
+                    Some(prev) if is_waiting => prev.index,
+                    _ if progress.is_held(common.now) => progress.sent_commit,
+                    _ => progress.matched.min(common.commit),
+                };
+                (peer, progress.sent_commit, owed)
+            },
+        )
     }
 
-    /// Returns the followers that could take more entries, each with the last entry that was sent to it.
+    /// Returns the followers that could take more entries, each with the last entry that was sent
+    /// to it.
     pub(crate) fn followers_with_open_window(&self) -> impl Iterator<Item = (&NodeId, Index)> {
         self.sent_commits().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
-            Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
+            Replication::Stream { next, bytes, .. }
+                if bytes < self.common.settings.append_window =>
+            {
                 Some((peer, Index(next.0 - 1)))
             }
             _ => None,

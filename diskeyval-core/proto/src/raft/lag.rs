@@ -1,9 +1,10 @@
 //! Whether a far follower keeps up with the log.
 //!
-//! Under steady writes, a follower whose round trip is longer than a heartbeat never holds what was committed at the last one. So
-//! the leader also measures rounds, as in section 4.2.1 of the dissertation: a round ends when the follower holds what was
-//! committed at its beginning, and the follower has caught up if that took less than the patience of the leader, which is usually
-//! the election timeout.
+//! Under steady writes, a follower whose round trip is longer than a heartbeat never holds what was
+//! committed at the last one. So the leader also measures rounds, as in section 4.2.1 of the
+//! dissertation: a round ends when the follower holds what was committed at its beginning, and the
+//! follower has caught up if that took less than the patience of the leader, which is usually the
+//! election timeout.
 
 use core::time::Duration;
 
@@ -15,8 +16,8 @@ use crate::types::{Index, Instant};
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Lag {
-    /// The commit index at the beginning of the round, and the time at which the round has taken too long. `None` while the
-    /// follower needs less than a heartbeat.
+    /// The commit index at the beginning of the round, and the time at which the round has taken
+    /// too long. `None` while the follower needs less than a heartbeat.
     round: Option<(Index, Instant)>,
     /// A round has ended in time at the last heartbeat.
     is_short: bool,
@@ -25,7 +26,8 @@ pub(super) struct Lag {
 }
 
 impl Lag {
-    /// Ends and begins rounds at a heartbeat. `previous_commit` is what was committed at the heartbeat before.
+    /// Ends and begins rounds at a heartbeat. `previous_commit` is what was committed at the
+    /// heartbeat before.
     pub(super) fn on_heartbeat(
         &mut self,
         now: Instant,
@@ -48,16 +50,23 @@ impl Lag {
 }
 
 impl Leader {
-    /// Compares each follower with the commit index of the previous heartbeat. Called at every heartbeat.
+    /// Compares each follower with the commit index of the previous heartbeat. Called at every
+    /// heartbeat.
     pub(super) fn measure_lag(&mut self, common: &Common) {
         let previous_commit = self.commit_at_heartbeat;
         self.commit_at_heartbeat = common.commit;
         for Follower { progress, .. } in self.followers.values_mut() {
-            progress.lag.on_heartbeat(common.now, progress.matched, previous_commit, common.patience.timeout);
+            progress.lag.on_heartbeat(
+                common.now,
+                progress.matched,
+                previous_commit,
+                common.patience.timeout,
+            );
         }
     }
 
-    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
+    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up
+    /// from afar.
     pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
         if *matched < self.first_index {
@@ -68,7 +77,8 @@ impl Leader {
         has_caught_up
     }
 
-    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
+    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds
+    /// during a round, too.
     pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
         self.has_caught_up(follower) || (*matched >= self.first_index && lag.is_steady)
@@ -79,12 +89,18 @@ impl Leader {
 mod tests {
     use super::*;
 
-    /// Returns whether a follower that lags by `behind` heartbeats ever counts. An election timeout has six.
+    /// Returns whether a follower that lags by `behind` heartbeats ever counts. An election timeout
+    /// has six.
     fn counts(behind: u64) -> bool {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         (0..100u32).any(|beat| {
             let (now, previous_commit) = (Instant::ZERO + heartbeat * beat, 100 + u64::from(beat));
-            lag.on_heartbeat(now, Index(previous_commit - behind), Index(previous_commit), heartbeat * 6);
+            lag.on_heartbeat(
+                now,
+                Index(previous_commit - behind),
+                Index(previous_commit),
+                heartbeat * 6,
+            );
             lag.is_short()
         })
     }
@@ -93,12 +109,13 @@ mod tests {
     fn a_follower_is_steady_from_catching_up_until_a_round_takes_too_long() {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         let mut now = Instant::ZERO;
-        let steady =
-            [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, previous_commit)| {
+        let steady = [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(
+            |(matched, previous_commit)| {
                 now = now + heartbeat;
                 lag.on_heartbeat(now, Index(matched), Index(previous_commit), heartbeat * 2);
                 lag.is_steady
-            });
+            },
+        );
         assert_eq!(steady, [false, true, true, true, false, false, true]);
     }
 

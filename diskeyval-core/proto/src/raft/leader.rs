@@ -1,16 +1,17 @@
-//! The Raft leader: it appends entries, sends heartbeats, handles the replies of followers, and advances the
-//! commit index.
+//! The Raft leader: it appends entries, sends heartbeats, handles the replies of followers, and
+//! advances the commit index.
 //!
-//! - A *turn* is one step of the engine: it takes all inputs that have arrived, and ends with [`Leader::settle`].
+//! - A *turn* is one step of the engine: it takes all inputs that have arrived, and ends with
+//!   [`Leader::settle`].
 //! - A *link* is the connection to a peer. It delivers messages in order.
-//! - An *incarnation* is the id of a node's stored data. An entry in the log *admits* one incarnation for each member, and only
-//!   its replies count for a majority.
+//! - An *incarnation* is the id of a node's stored data. An entry in the log *admits* one
+//!   incarnation for each member, and only its replies count for a majority.
 //! - A *round* is a number in a heartbeat, which the follower sends back to confirm that heartbeat.
 //! - The *genesis* is the first entry of the log. It names the cluster and its first members.
 //!
-//! Everything else that a leader does is in files beside this one: `replication.rs` sends the appends,
-//! `overdue_appends.rs` retries them, `heartbeat_rounds.rs` chooses the rounds, and `first_entry.rs` begins the term.
-//! The fields below name the others.
+//! Everything else that a leader does is in files beside this one: `replication.rs` sends the
+//! appends, `overdue_appends.rs` retries them, `heartbeat_rounds.rs` chooses the rounds, and
+//! `first_entry.rs` begins the term. The fields below name the others.
 
 use alloc::vec::Vec;
 
@@ -41,14 +42,16 @@ pub(super) struct Leader {
     pub(super) followers: SmallMap<NodeId, Follower>,
     /// The last entry that is known to be durable in the leader's own log.
     pub(super) own_matched: Index,
-    /// The last own entry that is durable or waits for the disk. `own_matched` catches up with it as writes become durable.
+    /// The last own entry that is durable or waits for the disk. `own_matched` catches up with it
+    /// as writes become durable.
     own_pending: Index,
-    /// The last entry that a follower may commit by itself (`shared_commit.rs`). It never decreases.
+    /// The last entry that a follower may commit by itself (`shared_commit.rs`). It never
+    /// decreases.
     pub(super) vouched: Index,
     /// The engine's limits leave room for a further write, even if no entry is applied before it.
     pub(super) has_headroom: bool,
-    /// The index of the first entry of this term. Until it is committed, no read is answered and no member is
-    /// admitted.
+    /// The index of the first entry of this term. Until it is committed, no read is answered and no
+    /// member is admitted.
     pub(super) first_index: Index,
     /// When the next heartbeat is due.
     pub(super) heartbeat_at: Instant,
@@ -78,14 +81,14 @@ pub(super) struct Leader {
     pub(super) transfer: Option<Transfer>,
     /// The membership change in progress.
     pub(super) change: Option<PendingChange>,
-    /// The membership entry in which `seats.rs` found no incarnation to admit, so that it need not look again. A
-    /// new link clears it, since only a new link can bring a new incarnation.
+    /// The membership entry in which `seats.rs` found no incarnation to admit, so that it need not
+    /// look again. A new link clears it, since only a new link can bring a new incarnation.
     pub(super) seats_checked_for: Option<EntryId>,
-    /// The start of the wait before a transfer to a preferred leader. A failed transfer, or a new link to a
-    /// preferred member, restarts it.
+    /// The start of the wait before a transfer to a preferred leader. A failed transfer, or a new
+    /// link to a preferred member, restarts it.
     pub(super) stable_since: Instant,
-    /// The last time that a follower stored something new, or that nothing was left to commit. A leader
-    /// without progress steps down (`room.rs`).
+    /// The last time that a follower stored something new, or that nothing was left to commit. A
+    /// leader without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
     /// The followers that have lost entries after acknowledging them (`lost_entries.rs`).
     pub(super) lost_entries: LostEntries,
@@ -171,7 +174,8 @@ impl Leader {
         }
     }
 
-    /// Sends the periodic heartbeat, and runs the checks that are due once in each heartbeat interval.
+    /// Sends the periodic heartbeat, and runs the checks that are due once in each heartbeat
+    /// interval.
     pub(super) fn heartbeat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
         self.measure_lag(common);
@@ -199,7 +203,8 @@ impl Leader {
             let progress = &mut follower.progress;
             progress.sent_round = progress.sent_round.max(round);
             progress.quickness.on_heartbeat_sent(common.now);
-            // Beyond `matched`, the follower may have entries of another leader, which it must not commit.
+            // Beyond `matched`, the follower may have entries of another leader, which it must not
+            // commit.
             let commit = common.commit.min(progress.matched);
             mutate!(commit, HeartbeatCommitUnclamped => common.commit);
             progress.sent_commit = progress.sent_commit.max(commit);
@@ -220,8 +225,8 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if an entry of this term is committed. Then the commit index covers everything that was
-    /// committed in earlier terms (Raft, section 8).
+    /// Returns `true` if an entry of this term is committed. Then the commit index covers
+    /// everything that was committed in earlier terms (Raft, section 8).
     pub(super) fn is_established(&self, common: &Common) -> bool {
         common.commit >= self.first_index
     }
@@ -236,10 +241,17 @@ impl Leader {
         self.transfer.is_none() && self.may_append(common)
     }
 
-    /// Appends an entry of this term, and returns its index. Replication starts at the end of the turn.
+    /// Appends an entry of this term, and returns its index. Replication starts at the end of the
+    /// turn.
     pub(super) fn append(&mut self, common: &mut Common, payload: Payload) -> Index {
-        debug_assert!(common.has_voted_for_itself(), "a leader appends only in the term that it has won");
-        debug_assert!(!self.has_sent_timeout_now(), "nothing is appended while a successor campaigns");
+        debug_assert!(
+            common.has_voted_for_itself(),
+            "a leader appends only in the term that it has won"
+        );
+        debug_assert!(
+            !self.has_sent_timeout_now(),
+            "nothing is appended while a successor campaigns"
+        );
         debug_assert!(
             common.log.has_non_genesis_entry()
                 || self.is_established(common)
@@ -248,7 +260,8 @@ impl Leader {
         );
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
-        // Followers learn at once of the commit of anything but a write or a tick (`waiting_followers.rs`).
+        // Followers learn at once of the commit of anything but a write or a tick
+        // (`waiting_followers.rs`).
         let is_awaited_by_all = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
         if is_awaited_by_all {
@@ -264,8 +277,8 @@ impl Leader {
         index
     }
 
-    /// Arranges for the entries of this turn to count once they are durable. Like any member, the leader counts towards the
-    /// majority only with durable entries.
+    /// Arranges for the entries of this turn to count once they are durable. Like any member, the
+    /// leader counts towards the majority only with durable entries.
     pub(super) fn await_own_entries(&mut self, common: &mut Common) {
         let last = common.log.last().index;
         if last > self.own_pending {
@@ -280,8 +293,8 @@ impl Leader {
         self.own_matched = self.own_matched.max(last);
     }
 
-    /// Handles a reply of a follower. Replies that cannot be true are ignored. An error means that the link has to be
-    /// closed.
+    /// Handles a reply of a follower. Replies that cannot be true are ignored. An error means that
+    /// the link has to be closed.
     pub(super) fn receive_reply(
         &mut self,
         common: &mut Common,
@@ -302,13 +315,14 @@ impl Leader {
                 if matched > common.log.last().index {
                     return Ok(());
                 }
-                let has_advanced = progress.on_appended(matched, common.log.base().index, common.now);
+                let has_advanced =
+                    progress.on_appended(matched, common.log.base().index, common.now);
                 if has_advanced {
                     self.last_progress_at = common.now;
                 }
             }
-            // A link delivers in order, so this is no late rejection: the follower lacks an entry that it has acknowledged
-            // (`lost_entries.rs`).
+            // A link delivers in order, so this is no late rejection: the follower lacks an entry
+            // that it has acknowledged (`lost_entries.rs`).
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let acknowledged = progress.matched;
                 self.on_entries_lost(from, incarnation, acknowledged);
@@ -317,7 +331,8 @@ impl Leader {
             DurableMessage::Conflict { probed, hint, .. } => {
                 on_append_rejected(common, progress, probed, hint);
             }
-            // Not the reply to a heartbeat: a reserved round number says that a long message is still arriving (`narrow_links.rs`).
+            // Not the reply to a heartbeat: a reserved round number says that a long message is
+            // still arriving (`narrow_links.rs`).
             DurableMessage::Confirmed { round, .. } if is_receiving_report(round) => {
                 self.on_receiving_report(common, from);
             }
@@ -337,7 +352,8 @@ impl Leader {
         Ok(())
     }
 
-    /// Returns `true` if there is no membership change, leadership transfer, read or snapshot transfer.
+    /// Returns `true` if there is no membership change, leadership transfer, read or snapshot
+    /// transfer.
     pub(super) fn is_at_rest(&self) -> bool {
         self.change.is_none()
             && self.transfer.is_none()
@@ -345,11 +361,12 @@ impl Leader {
             && self.followers_needing_snapshot().next().is_none()
     }
 
-    /// Does what the inputs of this turn have made possible: commits, changes members, answers reads,
-    /// replicates, vouches, and completes a leadership transfer.
+    /// Does what the inputs of this turn have made possible: commits, changes members, answers
+    /// reads, replicates, vouches, and completes a leadership transfer.
     pub(super) fn settle(&mut self, common: &mut Common) {
         self.commit(common);
-        // During a leadership transfer, the successor would have to catch up with the new entries, too.
+        // During a leadership transfer, the successor would have to catch up with the new entries,
+        // too.
         if self.transfer.is_none() {
             self.bootstrap_or_change_members(common);
         }
@@ -359,11 +376,12 @@ impl Leader {
         self.finish_transfer(common);
     }
 
-    /// Advances the commit index to the last entry that a majority of the voters holds durably, if it
-    /// belongs to the current term. All earlier entries are then committed as well (Raft, 5.4.2).
+    /// Advances the commit index to the last entry that a majority of the voters holds durably, if
+    /// it belongs to the current term. All earlier entries are then committed as well (Raft,
+    /// 5.4.2).
     fn commit(&mut self, common: &mut Common) {
-        // A shortcut for most turns. Unless the leader is the only voter, a majority includes a follower. So nothing new
-        // is committed while no follower holds more than the commit index.
+        // A shortcut for most turns. Unless the leader is the only voter, a majority includes a
+        // follower. So nothing new is committed while no follower holds more than the commit index.
         let has_more = |follower: &Follower| follower.progress.matched > common.commit;
         if !common.is_alone() && !self.followers.values().any(has_more) {
             return;
@@ -410,7 +428,8 @@ impl Leader {
 /// Records that a follower has replied just now.
 #[inline]
 fn record_reply_as_contact(common: &mut Common, from: &NodeId, progress: &mut Progress) {
-    // During a snapshot transfer, the silence of a voter raises the election timeout (`patience.rs`).
+    // During a snapshot transfer, the silence of a voter raises the election timeout
+    // (`patience.rs`).
     if common.expects_snapshot_transfer()
         && common.configuration().is_admitted_voter(from, progress.incarnation)
     {
@@ -420,8 +439,8 @@ fn record_reply_as_contact(common: &mut Common, from: &NodeId, progress: &mut Pr
     progress.last_contact_was_forwarded_write = false;
 }
 
-/// Moves the next append back, since the follower's log does not match at `probed`. `hint` is the follower's last
-/// entry that may match.
+/// Moves the next append back, since the follower's log does not match at `probed`. `hint` is the
+/// follower's last entry that may match.
 fn on_append_rejected(common: &mut Common, progress: &mut Progress, probed: Index, hint: EntryId) {
     let next_probe = common.log.last_possible_match(hint).index;
     if hint.index.min(common.log.last().index) > progress.matched && is(Mutant::NackAdvancesMatch) {

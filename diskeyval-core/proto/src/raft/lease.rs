@@ -1,18 +1,18 @@
-//! Lease reads: a leader that a majority has confirmed recently can read without another round, if the
-//! clocks run as evenly as configured.
+//! Lease reads: a leader that a majority has confirmed recently can read without another round, if
+//! the clocks run as evenly as configured.
 //!
-//! A follower that had contact with a leader votes for no other node within an election timeout of its own
-//! clock. A node that has just started behaves as if it had such a contact. So no other leader is elected
-//! for that long after the leader has *sent* the round that a majority confirmed. The possible difference
-//! between the clocks is subtracted.
+//! A follower that had contact with a leader votes for no other node within an election timeout of
+//! its own clock. A node that has just started behaves as if it had such a contact. So no other
+//! leader is elected for that long after the leader has *sent* the round that a majority confirmed.
+//! The possible difference between the clocks is subtracted.
 //!
 //! 1. The lease starts when the round is sent, not when the answers arrive.
-//! 2. After a leader has sent `TimeoutNow`, it has no lease for the rest of the term, even if the transfer
-//!    fails. The receiver starts an election at once and gets votes in spite of the lease, and the message
-//!    may arrive late.
-//! 3. A leader that the configuration in force no longer lists as voter has no lease, even if that entry is
-//!    not committed: the incoming voters may elect another leader without the nodes that have confirmed the
-//!    round.
+//! 2. After a leader has sent `TimeoutNow`, it has no lease for the rest of the term, even if the
+//!    transfer fails. The receiver starts an election at once and gets votes in spite of the lease,
+//!    and the message may arrive late.
+//! 3. A leader that the configuration in force no longer lists as voter has no lease, even if that
+//!    entry is not committed: the incoming voters may elect another leader without the nodes that
+//!    have confirmed the round.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;

@@ -1,11 +1,13 @@
 //! The log in memory.
 //!
-//! 1. Indexes are contiguous from the entry after `base` on, and terms never decrease. Entries up to `base`
-//!    are compacted: they are applied, and a snapshot or the log on the disk contains them.
+//! 1. Indexes are contiguous from the entry after `base` on, and terms never decrease. Entries up
+//!    to `base` are compacted: they are applied, and a snapshot or the log on the disk contains
+//!    them.
 //! 2. The first entry is a genesis. Only repetitions of it can precede the first ordinary entry.
-//! 3. `decoded` holds the decoded entries after `taken`, until they are applied. `base <= taken <= last`.
-//! 4. Compacted entries have no term, except for `base` itself. So a missing entry never equals another
-//!    one.
+//! 3. `decoded` holds the decoded entries after `taken`, until they are applied.
+//!    `base <= taken <= last`.
+//! 4. Compacted entries have no term, except for `base` itself. So a missing entry never equals
+//!    another one.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -17,8 +19,8 @@ use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, prefetch, state_bytes};
 
-/// The capacity, in entries, that `decoded` keeps while it is empty. After a restart, the whole log is
-/// decoded.
+/// The capacity, in entries, that `decoded` keeps while it is empty. After a restart, the whole log
+/// is decoded.
 const MAX_IDLE_CAPACITY: usize = 8192;
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -35,7 +37,8 @@ pub(crate) struct Log {
     taken: Index,
     /// The size of all entries in memory.
     bytes: usize,
-    /// The size of the compacted entries that no snapshot contains yet. Only the disk has them, and a restart loads them.
+    /// The size of the compacted entries that no snapshot contains yet. Only the disk has them, and
+    /// a restart loads them.
     disk_only_bytes: usize,
     /// The part of `bytes` that belongs to taken entries.
     taken_bytes: usize,
@@ -43,15 +46,16 @@ pub(crate) struct Log {
     max_unapplied_growth: usize,
     /// The size of all entries that were ever taken to be applied, including compacted ones.
     total_taken_bytes: u64,
-    /// The size of all entries that were ever appended, plus the overhead of one key of the state for each
-    /// operation.
+    /// The size of all entries that were ever appended, plus the overhead of one key of the state
+    /// for each operation.
     total_weight: u64,
     /// The first entry of the cluster. It outlasts compaction.
     genesis: Option<Genesis>,
-    /// The last index up to which all entries repeat the genesis; zero after a snapshot is installed.
+    /// The last index up to which all entries repeat the genesis; zero after a snapshot is
+    /// installed.
     last_genesis: Index,
-    /// Each level above the first that the log has reached, ascending, with its first entry. That is a later one if the first is
-    /// compacted.
+    /// Each level above the first that the log has reached, ascending, with its first entry. That
+    /// is a later one if the first is compacted.
     levels: Vec<(Level, Index)>,
 }
 
@@ -76,9 +80,10 @@ impl Log {
 
     fn find_last(&self) -> EntryId {
         match self.entries.last() {
-            Some(last) => {
-                EntryId { index: Index(self.base.index.0 + self.entries.len() as u64), term: last.term }
-            }
+            Some(last) => EntryId {
+                index: Index(self.base.index.0 + self.entries.len() as u64),
+                term: last.term,
+            },
             None => self.base,
         }
     }
@@ -116,8 +121,8 @@ impl Log {
         usize::try_from(index.0.checked_sub(self.base.index.0)?.checked_sub(1)?).ok()
     }
 
-    /// Returns the term of the entry at an index: zero for index zero, and `None` if there is no entry or
-    /// it is compacted.
+    /// Returns the term of the entry at an index: zero for index zero, and `None` if there is no
+    /// entry or it is compacted.
     pub(crate) fn term(&self, index: Index) -> Option<Term> {
         if index == self.last.index {
             return Some(self.last.term);
@@ -178,7 +183,8 @@ impl Log {
             if let Some(entry) = self.entries.pop() {
                 self.bytes -= entry.size();
             }
-            self.max_unapplied_growth -= self.decoded.pop_back().map_or(0, |payload| payload.max_growth());
+            self.max_unapplied_growth -=
+                self.decoded.pop_back().map_or(0, |payload| payload.max_growth());
             self.last = self.find_last();
         }
         self.levels.retain(|(_, first)| *first <= index);
@@ -205,7 +211,8 @@ impl Log {
         self.assert_invariants();
     }
 
-    /// Compacts entries that no snapshot contains. They count in [`Log::stored_bytes`] until one does.
+    /// Compacts entries that no snapshot contains. They count in [`Log::stored_bytes`] until one
+    /// does.
     pub(super) fn release_to_disk(&mut self, up_to: Index) {
         let before = self.bytes;
         self.release(up_to);
@@ -219,8 +226,8 @@ impl Log {
         }
     }
 
-    /// Replaces the whole log by a snapshot that ends with `base` and has this level. `genesis` is that of the
-    /// snapshot's cluster.
+    /// Replaces the whole log by a snapshot that ends with `base` and has this level. `genesis` is
+    /// that of the snapshot's cluster.
     pub(crate) fn reset(&mut self, (base, level): (EntryId, Level), genesis: Genesis) {
         if self.last().index > base.index && is(Mutant::InstallKeepsLog) {
             self.reset_keeping_tail(base);
@@ -280,7 +287,11 @@ impl Log {
     }
 
     /// Returns encoded entries from an index on: as many as fit, but at least one if there is one.
-    pub(crate) fn batch(&self, from: Index, max_bytes: usize) -> impl Iterator<Item = &Bytes> + Clone {
+    pub(crate) fn batch(
+        &self,
+        from: Index,
+        max_bytes: usize,
+    ) -> impl Iterator<Item = &Bytes> + Clone {
         let mut size = 0;
         self.entries(from).take_while(move |entry| {
             let is_first = size == 0;
@@ -295,8 +306,9 @@ impl Log {
         self.entries.from(start).map(|entry| &entry.bytes)
     }
 
-    /// Returns the last entry whose index is at most `hint.index` and whose term is at most `hint.term`;
-    /// zero if there is none in memory. A log that ends with `hint` cannot match ours after that entry.
+    /// Returns the last entry whose index is at most `hint.index` and whose term is at most
+    /// `hint.term`; zero if there is none in memory. A log that ends with `hint` cannot match ours
+    /// after that entry.
     pub(crate) fn last_possible_match(&self, hint: EntryId) -> EntryId {
         let not_above = self.entries.partition_point(|entry| entry.term <= hint.term) as u64;
         let index = hint.index.min(Index(self.base.index.0 + not_above));
@@ -306,8 +318,8 @@ impl Log {
         }
     }
 
-    /// Returns the index up to which the log can be compacted, so that at most `keep` bytes of entries
-    /// remain before `last`.
+    /// Returns the index up to which the log can be compacted, so that at most `keep` bytes of
+    /// entries remain before `last`.
     pub(crate) fn tail_of(&self, last: Index, keep: u64) -> Index {
         if self.bytes as u64 <= keep {
             return self.base.index;
@@ -315,7 +327,8 @@ impl Log {
         if self.position(last).is_none() {
             return self.base.index;
         }
-        // Counting from the start takes time only for the entries that are released, however long the tail is.
+        // Counting from the start takes time only for the entries that are released, however long
+        // the tail is.
         let mut kept = self.bytes - self.bytes_after(last);
         let released = self.entries.from(0).take_while(|entry| {
             let is_too_long = kept as u64 > keep;
@@ -330,7 +343,8 @@ impl Log {
         self.bytes
     }
 
-    /// Returns the size of the entries in memory, and of those that a restart would load again. `logBytes` limits this size.
+    /// Returns the size of the entries in memory, and of those that a restart would load again.
+    /// `logBytes` limits this size.
     pub(crate) fn stored_bytes(&self) -> usize {
         self.bytes + self.disk_only_bytes
     }
@@ -340,7 +354,8 @@ impl Log {
         self.bytes - self.taken_bytes
     }
 
-    /// Returns an upper bound of the bytes by which the entries that were not taken yet can grow the state.
+    /// Returns an upper bound of the bytes by which the entries that were not taken yet can grow
+    /// the state.
     pub(crate) fn max_unapplied_growth(&self) -> usize {
         self.max_unapplied_growth
     }
@@ -380,8 +395,8 @@ impl Log {
         self.last().index > self.last_genesis
     }
 
-    /// Returns `true` if an entry other than the genesis was taken. Before that, there is no state to
-    /// snapshot.
+    /// Returns `true` if an entry other than the genesis was taken. Before that, there is no state
+    /// to snapshot.
     pub(crate) fn has_state(&self) -> bool {
         self.taken > self.last_genesis
     }
@@ -393,8 +408,11 @@ mod tests {
     use crate::types::{ClusterId, Incarnation, Membership, NodeId, Seat, StorageKind};
 
     fn genesis() -> Payload {
-        let seat =
-            Seat { id: NodeId::new("a").expect("a good name"), bound: Some(Incarnation(1)), address: None };
+        let seat = Seat {
+            id: NodeId::new("a").expect("a good name"),
+            bound: Some(Incarnation(1)),
+            address: None,
+        };
         let members = Membership::of(alloc::vec![seat]);
         Payload::Genesis(Genesis { cluster: ClusterId(1), storage: StorageKind::Memory, members })
     }
@@ -475,7 +493,10 @@ mod tests {
             assert_eq!(log.term(Index(below)), None);
             assert!(!log.holds(EntryId::new(below, 0)));
         }
-        assert_eq!([3, 4, 5].map(|index| log.term(Index(index))), [2, 2, 5].map(|term| Some(Term(term))));
+        assert_eq!(
+            [3, 4, 5].map(|index| log.term(Index(index))),
+            [2, 2, 5].map(|term| Some(Term(term)))
+        );
         assert_eq!(log.term(Index(6)), None);
     }
 
@@ -485,7 +506,11 @@ mod tests {
         assert_eq!((log.base(), log.last()), (EntryId::new(4, 2), EntryId::new(5, 5)));
         assert_eq!(log.bytes(), log.untaken_bytes());
         assert_eq!(log.batch(Index(5), 0).count(), 1);
-        assert_eq!(log.batch(Index(4), 0).count(), 0, "never another entry than the one that is asked for");
+        assert_eq!(
+            log.batch(Index(4), 0).count(),
+            0,
+            "never another entry than the one that is asked for"
+        );
         assert_eq!(log.take_next(Index(5)), Some((Index(5), Payload::Noop)));
         log.release(Index(5));
         assert_eq!((log.bytes(), log.untaken_bytes(), log.last()), (0, 0, EntryId::new(5, 5)));
@@ -522,7 +547,10 @@ mod tests {
         let mut log = log(&[1, 2, 2, 5]);
         let Payload::Genesis(genesis) = genesis() else { unreachable!() };
         log.reset((EntryId::new(3, 4), Level::One), genesis);
-        assert_eq!((log.base(), log.last(), log.bytes()), (EntryId::new(3, 4), EntryId::new(3, 4), 0));
+        assert_eq!(
+            (log.base(), log.last(), log.bytes()),
+            (EntryId::new(3, 4), EntryId::new(3, 4), 0)
+        );
         assert!(log.has_non_genesis_entry());
         log.push(Entry::new(Term(4), Payload::Noop));
         assert_eq!(log.take_next(Index(9)), Some((Index(4), Payload::Noop)));

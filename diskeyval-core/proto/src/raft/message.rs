@@ -1,8 +1,8 @@
 //! The consensus messages.
 //!
-//! No message contains its sender: the receiver knows it from the connection. There are two kinds. A
-//! [`LeaderMessage`] comes from a leader and is sent at once. A [`DurableMessage`] promises something, and is sent only
-//! after the write that it relies on is durable.
+//! No message contains its sender: the receiver knows it from the connection. There are two kinds.
+//! A [`LeaderMessage`] comes from a leader and is sent at once. A [`DurableMessage`] promises
+//! something, and is sent only after the write that it relies on is durable.
 
 use alloc::vec::Vec;
 
@@ -64,8 +64,8 @@ pub(crate) struct SnapshotChunk {
     pub(crate) transfer_id: u64,
     /// The position of these bytes in the snapshot.
     pub(crate) offset: u64,
-    /// These are the last bytes. Otherwise there may be none: then the leader only asks how much the
-    /// receiver has.
+    /// These are the last bytes. Otherwise there may be none: then the leader only asks how much
+    /// the receiver has.
     pub(crate) done: bool,
     /// The bytes follow the header and are not part of it.
     #[serde(skip)]
@@ -91,7 +91,8 @@ pub(crate) struct Heartbeat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct HashVerdict {
     pub(crate) at: Index,
-    /// The hash of an agreeing majority. `None` if all members have reported and no majority agrees.
+    /// The hash of an agreeing majority. `None` if all members have reported and no majority
+    /// agrees.
     pub(crate) agreed: Option<u128>,
 }
 
@@ -100,7 +101,8 @@ pub(crate) struct HashVerdict {
 pub(crate) enum DurableMessage {
     /// A request for a vote, or for a pre-vote (`pre`).
     VoteRequest(VoteRequest),
-    /// The answer to a vote request: in the requested term if granted, otherwise in the sender's term.
+    /// The answer to a vote request: in the requested term if granted, otherwise in the sender's
+    /// term.
     VoteReply { term: Term, pre: bool, granted: bool },
     /// My log equals yours up to this index.
     Appended { term: Term, matched: Index },
@@ -108,8 +110,8 @@ pub(crate) enum DurableMessage {
     Conflict { term: Term, probed: Index, hint: EntryId },
     /// I followed you when I received this round.
     Confirmed { term: Term, round: u64, compared: Option<(Index, u128)> },
-    /// I have the first `offset` bytes of your snapshot that ends with `last`. `last` is zero if I have no
-    /// snapshot of yours. `transfer_id` repeats the transfer id.
+    /// I have the first `offset` bytes of your snapshot that ends with `last`. `last` is zero if I
+    /// have no snapshot of yours. `transfer_id` repeats the transfer id.
     Received { term: Term, transfer_id: u64, last: EntryId, offset: u64 },
 }
 

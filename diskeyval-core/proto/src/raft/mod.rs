@@ -1,12 +1,12 @@
-//! Raft as in Ongaro's dissertation, with pre-vote, check-quorum and leader stickiness. It contains no
-//! encoding and no I/O.
+//! Raft as in Ongaro's dissertation, with pre-vote, check-quorum and leader stickiness. It contains
+//! no encoding and no I/O.
 //!
-//! The data that all roles share are in `common.rs`. Each role is a struct in its own file. A role never
-//! changes itself: it returns a [`Transition`], and only [`Raft::transition`] performs it.
+//! The data that all roles share are in `common.rs`. Each role is a struct in its own file. A role
+//! never changes itself: it returns a [`Transition`], and only [`Raft::transition`] performs it.
 //!
-//! The engine drives a node in *turns*: [`Raft::wake`] sets the time, [`Raft::receive`], [`Raft::propose`] and
-//! [`Raft::tick`] handle the inputs, [`Raft::settle`] commits and replicates, and [`Raft::next_outgoing`] and
-//! [`Raft::take_committed`] return the output.
+//! The engine drives a node in *turns*: [`Raft::wake`] sets the time, [`Raft::receive`],
+//! [`Raft::propose`] and [`Raft::tick`] handle the inputs, [`Raft::settle`] commits and replicates,
+//! and [`Raft::next_outgoing`] and [`Raft::take_committed`] return the output.
 
 mod accepted_senders;
 mod candidate;
@@ -66,8 +66,8 @@ use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::types::{
-    Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RaftRole,
-    Term, Timer,
+    Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload,
+    RaftRole, Term, Timer,
 };
 
 use candidate::Candidate;
@@ -97,14 +97,15 @@ pub(crate) struct Raft {
     role: Role,
     /// Set while this node, as a follower, tries to replace a leader whose link has broken.
     failover_turns: Option<failover::FailoverTurns>,
-    /// When the next contact with the cluster is due: a heartbeat interval after the last one. Set by `contact.rs`.
+    /// When the next contact with the cluster is due: a heartbeat interval after the last one. Set
+    /// by `contact.rs`.
     contact_due_at: Instant,
 }
 
 #[derive(Clone, Debug, Hash)]
 enum Role {
-    /// A follower, or a node that knows no leader. All its data are in `Common`, because every role starts
-    /// and ends as follower.
+    /// A follower, or a node that knows no leader. All its data are in `Common`, because every role
+    /// starts and ends as follower.
     Follower,
     Candidate(Candidate),
     Leader(alloc::boxed::Box<Leader>),
@@ -123,12 +124,12 @@ enum Transition {
     Lead,
 }
 
-/// The largest accepted distance of a received term from our own. Honest nodes stay far below it: one
-/// election per millisecond would take seven weeks.
+/// The largest accepted distance of a received term from our own. Honest nodes stay far below it:
+/// one election per millisecond would take seven weeks.
 const MAX_TERM_LEAP: u64 = 1 << 32;
 
-/// The proposal cannot be accepted now: this node does not lead, is transferring leadership, or the cluster
-/// is not bootstrapped.
+/// The proposal cannot be accepted now: this node does not lead, is transferring leadership, or the
+/// cluster is not bootstrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NotNow;
 
@@ -146,20 +147,21 @@ impl Raft {
     pub(crate) fn begin(&mut self, now: Instant) {
         self.common.now = now;
         self.common.reset_election_timer();
-        // A node stores the term of a leader before it answers it, and perhaps before it stores any entry.
+        // A node stores the term of a leader before it answers it, and perhaps before it stores any
+        // entry.
         let may_have_promised = self.common.term > Term(0);
         mutate!(may_have_promised, PromiseLostWithEmptyLog => self.common.log.last().index > Index(0));
         mutate!(may_have_promised, PromiseLostByRestart => false);
         if may_have_promised {
-            // The node may have had contact with that leader just before the restart, and a lease of the leader
-            // may rely on it.
+            // The node may have had contact with that leader just before the restart, and a lease
+            // of the leader may rely on it.
             self.common.election.leader_contact = Some(now);
             self.common.election.failover.promised_at = Some(now);
         }
     }
 
-    /// Advances the clock. Call this before any message that has arrived is handled: a leader that was
-    /// suspended must not count old acknowledgements as new ones.
+    /// Advances the clock. Call this before any message that has arrived is handled: a leader that
+    /// was suspended must not count old acknowledgements as new ones.
     ///
     /// Returns the reason if this node has stepped down as leader.
     pub(crate) fn wake(&mut self, now: Instant) -> Option<StepDown> {
@@ -186,7 +188,8 @@ impl Raft {
     fn on_election_timeout(&mut self) -> Option<Transition> {
         let common = &mut self.common;
         if !common.is_hard_state_durable() || common.is_disk_stalled() {
-            // If the term increased again, no vote might ever become durable before its term is over.
+            // If the term increased again, no vote might ever become durable before its term is
+            // over.
             common.election.election_at = common.now + common.settings.heartbeat;
             self.failover_turns = None;
             return None;
@@ -246,7 +249,9 @@ impl Raft {
     pub(crate) fn forget_former_members(&mut self) {
         self.common.forget_former_members();
         if let Role::Leader(leader) = &mut self.role {
-            leader.old_incarnation_contact.retain(|id, _| self.common.peers.versions.contains_key(id));
+            leader
+                .old_incarnation_contact
+                .retain(|id, _| self.common.peers.versions.contains_key(id));
         }
     }
 
@@ -255,7 +260,9 @@ impl Raft {
         self.common.set_peer_incarnation(peer, incarnation);
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a snapshot transfer comes seconds after the link to its receiver.
-        if self.configuration().has_learners() && !self.configuration().is_admitted_voter(peer, incarnation) {
+        if self.configuration().has_learners()
+            && !self.configuration().is_admitted_voter(peer, incarnation)
+        {
             self.expect_snapshot_transfer();
         }
         match &mut self.role {
@@ -280,8 +287,8 @@ impl Raft {
         self.common.answers.changes.retain(|(requester, _)| !requester.is_peer(peer));
     }
 
-    /// Handles a message. An error means that the sender violated the protocol, and its link has to be
-    /// closed.
+    /// Handles a message. An error means that the sender violated the protocol, and its link has to
+    /// be closed.
     pub(crate) fn receive(&mut self, from: &NodeId, message: Received) -> Result<(), CloseReason> {
         let Some(&incarnation) = self.common.peers.links.get(from) else { return Ok(()) };
         if message.term().0 > self.common.term.0.saturating_add(MAX_TERM_LEAP) {
@@ -289,8 +296,13 @@ impl Raft {
         }
         let next = match message {
             Received::LeaderMessage(message, entries) => {
-                match follower::check_leader_message(&mut self.common, from, incarnation, &message, &entries)?
-                {
+                match follower::check_leader_message(
+                    &mut self.common,
+                    from,
+                    incarnation,
+                    &message,
+                    &entries,
+                )? {
                     follower::Acceptance::Ignore => return Ok(()),
                     follower::Acceptance::OurLeader => self.failover_turns = None,
                     follower::Acceptance::Follow(transition) => self.follow_up(Some(transition)),
@@ -298,13 +310,21 @@ impl Raft {
                 follower::receive_leader_message(&mut self.common, from, message, entries)
             }
             Received::DurableMessage(DurableMessage::VoteRequest(request)) => {
-                match follower::screen_vote_request(&mut self.common, &self.role, from, incarnation, &request)
-                {
+                match follower::screen_vote_request(
+                    &mut self.common,
+                    &self.role,
+                    from,
+                    incarnation,
+                    &request,
+                ) {
                     follower::Screening::Refused => {}
                     follower::Screening::PreVoteGranted => self.give_way(from, &request),
                     follower::Screening::NeedsVote => {
                         let is_later = request.term > self.common.term;
-                        if is_later && !request.handed_over && !self.common.election.failover.is_released {
+                        if is_later
+                            && !request.handed_over
+                            && !self.common.election.failover.is_released
+                        {
                             self.common.record_lost_term();
                         }
                         if is_later {
@@ -315,7 +335,9 @@ impl Raft {
                 }
                 None
             }
-            Received::DurableMessage(message) => self.receive_durable_message(from, incarnation, message)?,
+            Received::DurableMessage(message) => {
+                self.receive_durable_message(from, incarnation, message)?
+            }
         };
         self.follow_up(next);
         Ok(())
@@ -329,16 +351,19 @@ impl Raft {
         message: DurableMessage,
     ) -> Result<Option<Transition>, CloseReason> {
         let term = message.term();
-        if term > self.common.term && !matches!(message, DurableMessage::VoteReply { granted: true, .. }) {
+        if term > self.common.term
+            && !matches!(message, DurableMessage::VoteReply { granted: true, .. })
+        {
             // Only the term of a current or possible member may raise our term.
             let is_member = self.common.configuration().has_member(from);
             mutate!(is_member, IgnoresHigherTermInReply => false);
             return Ok(is_member.then_some(Transition::Follow(term, None)));
         }
         match (&mut self.role, message) {
-            (Role::Candidate(candidate), DurableMessage::VoteReply { term, pre, granted: true }) => {
-                Ok(candidate.count_vote(&self.common, from, incarnation, term, pre))
-            }
+            (
+                Role::Candidate(candidate),
+                DurableMessage::VoteReply { term, pre, granted: true },
+            ) => Ok(candidate.count_vote(&self.common, from, incarnation, term, pre)),
             (Role::Follower, DurableMessage::VoteReply { term, pre: true, granted: true }) => {
                 Ok(self.count_pre_vote(from, incarnation, term))
             }
@@ -360,18 +385,21 @@ impl Raft {
         }
     }
 
-    /// Appends an entry with the time. Unlike other entries, this is possible in a leadership transfer until `TimeoutNow` is sent.
+    /// Appends an entry with the time. Unlike other entries, this is possible in a leadership
+    /// transfer until `TimeoutNow` is sent.
     pub(crate) fn propose_tick(&mut self, time: u64) -> Result<Index, NotNow> {
         match &mut self.role {
-            Role::Leader(leader) if leader.may_append(&self.common) && !leader.has_sent_timeout_now() => {
+            Role::Leader(leader)
+                if leader.may_append(&self.common) && !leader.has_sent_timeout_now() =>
+            {
                 Ok(leader.append(&mut self.common, Payload::Tick(time)))
             }
             _ => Err(NotNow),
         }
     }
 
-    /// Returns `true` if this node leads and has committed an entry of its term, and with it all earlier
-    /// entries.
+    /// Returns `true` if this node leads and has committed an entry of its term, and with it all
+    /// earlier entries.
     pub(crate) fn is_established(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_established(&self.common))
     }
@@ -386,8 +414,8 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.accepts_proposals(&self.common))
     }
 
-    /// Requests a read index: one that reflects every write acknowledged before now. [`Raft::take_reads`]
-    /// returns it.
+    /// Requests a read index: one that reflects every write acknowledged before now.
+    /// [`Raft::take_reads`] returns it.
     ///
     /// With `by_lease`, no round of heartbeats is needed while the lease excludes another leader.
     pub(crate) fn ask_read(&mut self, requester: Requester, by_lease: bool) -> Result<(), NotNow> {
@@ -397,13 +425,17 @@ impl Raft {
         }
     }
 
-    /// Returns `true` if there are results of reads, leadership transfers or membership changes to report.
+    /// Returns `true` if there are results of reads, leadership transfers or membership changes to
+    /// report.
     pub(crate) fn has_answers(&self) -> bool {
         let answers = &self.common.answers;
-        !(answers.reads.is_empty() && answers.failed_transfers.is_empty() && answers.changes.is_empty())
+        !(answers.reads.is_empty()
+            && answers.failed_transfers.is_empty()
+            && answers.changes.is_empty())
     }
 
-    /// Returns the requesters with their read index. `None` means that they have to ask another leader.
+    /// Returns the requesters with their read index. `None` means that they have to ask another
+    /// leader.
     pub(crate) fn take_reads(&mut self) -> impl Iterator<Item = (Requester, Option<Index>)> + '_ {
         self.common.answers.reads.drain(..)
     }
@@ -416,8 +448,8 @@ impl Raft {
         }
     }
 
-    /// Transfers leadership to a member, or to the most up-to-date one. The requester sees the new leader
-    /// itself; [`Raft::take_failed_transfers`] returns transfers that fail later.
+    /// Transfers leadership to a member, or to the most up-to-date one. The requester sees the new
+    /// leader itself; [`Raft::take_failed_transfers`] returns transfers that fail later.
     pub(crate) fn transfer_leadership_to(
         &mut self,
         requester: Requester,
@@ -430,7 +462,9 @@ impl Raft {
     }
 
     /// Returns the requesters of leadership transfers that failed, and the reasons.
-    pub(crate) fn take_failed_transfers(&mut self) -> impl Iterator<Item = (Requester, TransferError)> + '_ {
+    pub(crate) fn take_failed_transfers(
+        &mut self,
+    ) -> impl Iterator<Item = (Requester, TransferError)> + '_ {
         self.common.answers.failed_transfers.drain(..)
     }
 
@@ -439,8 +473,8 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.is_transferring_leadership())
     }
 
-    /// Performs what the turn has made possible: stores writes, releases messages that waited for them,
-    /// advances the commit index, and replicates. Returns `true` if anything changed.
+    /// Performs what the turn has made possible: stores writes, releases messages that waited for
+    /// them, advances the commit index, and replicates. Returns `true` if anything changed.
     pub(crate) fn settle(&mut self) -> bool {
         self.common.send_ack_when_durable();
         let commit_before = self.common.commit;
@@ -453,7 +487,11 @@ impl Raft {
         while let Some(claim) = self.common.release_next(&durable) {
             has_released = true;
             let next = match (claim, &mut self.role) {
-                (Claim::ToPeer(to, incarnation, _), _) if self.common.is_replaced(&to, incarnation) => None,
+                (Claim::ToPeer(to, incarnation, _), _)
+                    if self.common.is_replaced(&to, incarnation) =>
+                {
+                    None
+                }
                 (Claim::ToPeer(to, _, message), _) => {
                     if let DurableMessage::Appended { term, matched } = message {
                         self.common.on_ack_durable(term, matched);
@@ -463,9 +501,17 @@ impl Raft {
                 }
                 (Claim::OwnVote(term), Role::Candidate(candidate)) => {
                     let common = &self.common;
-                    candidate.count_vote(common, &common.id, common.incarnation, term, candidate.is_pre())
+                    candidate.count_vote(
+                        common,
+                        &common.id,
+                        common.incarnation,
+                        term,
+                        candidate.is_pre(),
+                    )
                 }
-                (Claim::OwnEntries(term, last), Role::Leader(leader)) if term == self.common.term => {
+                (Claim::OwnEntries(term, last), Role::Leader(leader))
+                    if term == self.common.term =>
+                {
                     leader.on_own_entries_durable(last);
                     None
                 }
@@ -485,14 +531,14 @@ impl Raft {
         has_released || self.common.commit != commit_before || self.common.log.last() != last_before
     }
 
-    /// Returns role, term and last entry. While none of them changes, a turn only replicates, commits and
-    /// acknowledges.
+    /// Returns role, term and last entry. While none of them changes, a turn only replicates,
+    /// commits and acknowledges.
     pub(crate) fn position(&self) -> (RaftRole, Term, EntryId) {
         (self.role(), self.common.term, self.common.log.last())
     }
 
-    /// Returns `false` if a leader does more than replicate its log: a membership change, a leadership
-    /// transfer, a snapshot transfer, or reads.
+    /// Returns `false` if a leader does more than replicate its log: a membership change, a
+    /// leadership transfer, a snapshot transfer, or reads.
     pub(crate) fn is_at_rest(&self) -> bool {
         match &self.role {
             Role::Leader(leader) => leader.is_at_rest(),
@@ -507,8 +553,8 @@ impl Raft {
         }
     }
 
-    /// Performs a change of role, and returns the next one if that is due at once. No other function changes
-    /// `role`.
+    /// Performs a change of role, and returns the next one if that is due at once. No other
+    /// function changes `role`.
     fn transition(&mut self, to: Transition) -> Option<Transition> {
         let common = &mut self.common;
         if let Role::Leader(leader) = &mut self.role {
@@ -568,7 +614,10 @@ impl Raft {
         {
             return self.common.log.take_next(self.common.log.last().index);
         }
-        debug_assert!(self.common.log.taken() <= self.common.commit, "only committed entries are applied");
+        debug_assert!(
+            self.common.log.taken() <= self.common.commit,
+            "only committed entries are applied"
+        );
         self.common.log.take_next(self.common.commit.min(limit))
     }
 
@@ -609,8 +658,8 @@ impl Raft {
         }
     }
 
-    /// Records that an entry was applied. `checkpoint` has the hash of the state if it is to be compared at
-    /// this index.
+    /// Records that an entry was applied. `checkpoint` has the hash of the state if it is to be
+    /// compared at this index.
     pub(crate) fn on_applied(&mut self, checkpoint: Option<Checkpoint>) {
         self.common.metrics.commits_applied += 1;
         if let Some(checkpoint) = checkpoint {
@@ -618,14 +667,15 @@ impl Raft {
         }
     }
 
-    /// Continues as the only member after a single-node recovery, without waiting for the lease of a previous
-    /// leader.
+    /// Continues as the only member after a single-node recovery, without waiting for the lease of
+    /// a previous leader.
     pub(crate) fn continue_alone(&mut self) {
         self.common.election.leader_contact = None;
         self.transition(Transition::Follow(self.common.term, None));
     }
 
-    /// Returns `true` if the node has had links for an election timeout without contact to a leader.
+    /// Returns `true` if the node has had links for an election timeout without contact to a
+    /// leader.
     pub(crate) fn has_found_no_leader(&self) -> bool {
         self.common.election.found_no_leader
     }

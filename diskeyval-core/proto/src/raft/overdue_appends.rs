@@ -6,8 +6,9 @@
 //! 2. The follower has it, and waits for a slow disk.
 //! 3. The follower has ignored it, since its disk was full or it did not accept this leader yet.
 //!
-//! Only the third needs the entries again. Heartbeats rule out the first: they carry a growing number, the *round*, which the
-//! follower sends back, and a link delivers in order. An empty append then tells the other two apart:
+//! Only the third needs the entries again. Heartbeats rule out the first: they carry a growing
+//! number, the *round*, which the follower sends back, and a link delivers in order. An empty
+//! append then tells the other two apart:
 //!
 //! ```text
 //! leader -> n2   heartbeat, round 7
@@ -18,7 +19,8 @@
 //! leader <- n2   rejects it             only if it lacks entry 6; the leader then sends the entries again
 //! ```
 //!
-//! New entries keep flowing meanwhile, as far as the window allows, since the second follower serves its callers from memory.
+//! New entries keep flowing meanwhile, as far as the window allows, since the second follower
+//! serves its callers from memory.
 
 use crate::mutants::mutate;
 use crate::raft::common::Common;
@@ -28,17 +30,20 @@ use crate::raft::replication::append_header;
 use crate::types::{EntryId, Instant};
 
 impl Leader {
-    /// Returns a round that began after all overdue appends were sent, or `None` if no append is overdue.
+    /// Returns a round that began after all overdue appends were sent, or `None` if no append is
+    /// overdue.
     pub(super) fn round_after_overdue_appends(&self, common: &mut Common) -> Option<u64> {
         let cutoff = overdue_cutoff(common);
         let linked = self.followers.values().filter(|follower| follower.linked);
-        let round_before =
-            linked.filter_map(|follower| follower.progress.round_before_overdue_append(cutoff)).max()?;
+        let round_before = linked
+            .filter_map(|follower| follower.progress.round_before_overdue_append(cutoff))
+            .max()?;
         let has_later_round_begun = common.last_round > round_before;
         Some(if has_later_round_begun { common.last_round } else { common.next_round() })
     }
 
-    /// Asks each follower at which an overdue append has arrived whether it holds all entries that were sent.
+    /// Asks each follower at which an overdue append has arrived whether it holds all entries that
+    /// were sent.
     pub(super) fn probe_overdue_followers(&mut self, common: &mut Common) {
         let cutoff = overdue_cutoff(common);
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {

@@ -1,26 +1,31 @@
-//! Patience is the adaptive election timeout: how long a node waits before it gives up on its leader, its
-//! quorum or its disk.
+//! Patience is the adaptive election timeout: how long a node waits before it gives up on its
+//! leader, its quorum or its disk.
 //!
-//! It starts at the configured election timeout, and grows when the node observes delays. A node that is
-//! short of processor time or disk bandwidth cannot tell its own delays from the silence of others. If the
-//! members run on similar machines, another leader would be just as late, so an election would not help.
+//! It starts at the configured election timeout, and grows when the node observes delays. A node
+//! that is short of processor time or disk bandwidth cannot tell its own delays from the silence of
+//! others. If the members run on similar machines, another leader would be just as late, so an
+//! election would not help.
 //!
-//! 1. A node measures how late its turns (the steps of the engine) come, and how long its records wait for
-//!    the disk. Its patience is three times the longest delay, but at least the election timeout and at most a limit. It
-//!    is halved after 30 s without such a delay. A delay above the limit is an outage, and is ignored.
-//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: its
-//!    majority depends on a voter that stalls at times. So its patience triples, up to the limit.
-//! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
-//!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. A
-//!    node expects a transfer when the leader reports one, and when a learner links to it (`Raft::link_up`).
-//! 4. Patience only answers whether a *silent* node or disk is dead. If the link to the leader closes, the election begins without
-//!    that wait (`failover.rs`). And a node sends its clients to other nodes after a fixed time without a leader (`contact.rs`).
-//! 5. Read leases, and the time for which a node refuses votes after contact with a leader, keep the configured
-//!    election timeout. So no rule of safety depends on patience, and followers without delays replace a slow leader
-//!    as quickly as if there were no patience.
+//! 1. A node measures how late its turns (the steps of the engine) come, and how long its records
+//!    wait for the disk. Its patience is three times the longest delay, but at least the election
+//!    timeout and at most a limit. It is halved after 30 s without such a delay. A delay above the
+//!    limit is an outage, and is ignored.
+//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too
+//!    early: its majority depends on a voter that stalls at times. So its patience triples, up to
+//!    the limit.
+//! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts.
+//!    So during a snapshot transfer, the silence between a leader and a voter counts as a delay,
+//!    once it has ended. A node expects a transfer when the leader reports one, and when a learner
+//!    links to it (`Raft::link_up`).
+//! 4. Patience only answers whether a *silent* node or disk is dead. If the link to the leader
+//!    closes, the election begins without that wait (`failover.rs`). And a node sends its clients
+//!    to other nodes after a fixed time without a leader (`contact.rs`).
+//! 5. Read leases, and the time for which a node refuses votes after contact with a leader, keep
+//!    the configured election timeout. So no rule of safety depends on patience, and followers
+//!    without delays replace a slow leader as quickly as if there were no patience.
 //!
-//! Delays are measured only if the driver, the code that runs the engine, begins each turn when it is due.
-//! Tests that step an engine by hand do not.
+//! Delays are measured only if the driver, the code that runs the engine, begins each turn when it
+//! is due. Tests that step an engine by hand do not.
 
 use alloc::format;
 use alloc::string::String;
@@ -39,8 +44,8 @@ const MAX_TIMEOUTS: u32 = 8;
 /// The time without a new longest delay after which the patience is halved.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
-/// A snapshot transfer counts as ended after this many election timeouts without a report. Until then, silences count as
-/// delays (rule 3).
+/// A snapshot transfer counts as ended after this many election timeouts without a report. Until
+/// then, silences count as delays (rule 3).
 const SNAPSHOT_TRANSFER_TIMEOUTS: u32 = 30;
 
 /// The number of late turns or lost terms in a row from which the status reports them.
@@ -57,8 +62,8 @@ pub(super) struct Patience {
     max_timeout: Option<Duration>,
     /// When `timeout` is halved next. `None` while it equals the configured election timeout.
     halves_at: Option<Instant>,
-    /// When this node last stepped down because its quorum was silent. Set by [`Raft::wake`], and cleared
-    /// when the node wins an election.
+    /// When this node last stepped down because its quorum was silent. Set by [`Raft::wake`], and
+    /// cleared when the node wins an election.
     pub(super) lost_quorum_at: Option<Instant>,
     /// Until when the leader may be sending a snapshot. Each report of a transfer extends it.
     snapshot_transfer_until: Instant,
@@ -84,7 +89,8 @@ struct Streak<T> {
 impl<T> Streak<T> {
     /// Adds an event, or begins a new streak with it.
     fn record(&mut self, last: T, now: Instant) {
-        let previous_count = if now.since(self.last_at) < STREAK_ENDS_AFTER { self.count } else { 0 };
+        let previous_count =
+            if now.since(self.last_at) < STREAK_ENDS_AFTER { self.count } else { 0 };
         *self = Streak { count: previous_count.saturating_add(1), last_at: now, last };
     }
 
@@ -114,25 +120,32 @@ impl Patience {
 }
 
 impl Common {
-    /// Restarts the election timer. The only voter of a cluster starts at once, unless it recently had contact with a leader: that
-    /// leader may be leaving the cluster and still rely on a lease.
+    /// Restarts the election timer. The only voter of a cluster starts at once, unless it recently
+    /// had contact with a leader: that leader may be leaving the cluster and still rely on a lease.
     pub(super) fn reset_election_timer(&mut self) {
         let is_alone = self.is_alone();
-        let lease_may_last_until =
-            self.election.leader_contact.map_or(self.now, |contact| contact + self.settings.election_timeout);
-        self.election.election_at =
-            if is_alone { self.now.max(lease_may_last_until) } else { self.now + self.election_wait() };
+        let lease_may_last_until = self
+            .election
+            .leader_contact
+            .map_or(self.now, |contact| contact + self.settings.election_timeout);
+        self.election.election_at = if is_alone {
+            self.now.max(lease_may_last_until)
+        } else {
+            self.now + self.election_wait()
+        };
     }
 
-    /// Draws the time until the next election: the patience plus random jitter. Without delays, that is
-    /// between one and two election timeouts. A node that should not lead waits longer (`room.rs`).
+    /// Draws the time until the next election: the patience plus random jitter. Without delays,
+    /// that is between one and two election timeouts. A node that should not lead waits longer
+    /// (`room.rs`).
     fn election_wait(&mut self) -> Duration {
         let timeout = self.settings.election_timeout;
         let patience = self.patience.timeout;
         let wait = if patience == timeout {
             self.prng.once_to_twice(timeout)
         } else {
-            // Late turns blur the timers of patient nodes, so the jitter has to grow with the patience.
+            // Late turns blur the timers of patient nodes, so the jitter has to grow with the
+            // patience.
             let max_jitter = timeout.max(patience / 2);
             let jitter = self.prng.once_to_twice(max_jitter).saturating_sub(max_jitter);
             patience + jitter
@@ -152,8 +165,8 @@ impl Common {
         self.busy_since().map(|since| since + self.patience.timeout)
     }
 
-    /// Returns `true` if the disk has finished nothing for as long as the patience. The node can make no vote
-    /// or entry durable then.
+    /// Returns `true` if the disk has finished nothing for as long as the patience. The node can
+    /// make no vote or entry durable then.
     pub(super) fn is_disk_stalled(&self) -> bool {
         let is_stalled = self.disk_stalls_at().is_some_and(|at| self.now >= at);
         mutate!(is_stalled, StallUnnoticed => false);
@@ -175,17 +188,17 @@ impl Common {
         self.record_silence(previous_contact);
     }
 
-    /// Records the silence for which this node gave up its leadership, now that a majority answers its pre-vote.
-    /// Its vote requests wait in the same queue, so without more patience, it would give up each term before
-    /// the votes arrive.
+    /// Records the silence for which this node gave up its leadership, now that a majority answers
+    /// its pre-vote. Its vote requests wait in the same queue, so without more patience, it would
+    /// give up each term before the votes arrive.
     pub(super) fn end_silence_of_quorum(&mut self) {
         let silent_since = self.patience.lost_quorum_at;
         mutate!(silent_since, FormerLeaderOutrunsItsVotes => None);
         self.record_silence(silent_since);
     }
 
-    /// Records a silence that ends now: of the leader, or of a voter that this node leads. It counts only
-    /// during a snapshot transfer (rule 3).
+    /// Records a silence that ends now: of the leader, or of a voter that this node leads. It
+    /// counts only during a snapshot transfer (rule 3).
     #[inline]
     pub(super) fn record_silence(&mut self, since: Option<Instant>) {
         if let Some(since) = since
@@ -197,8 +210,8 @@ impl Common {
         }
     }
 
-    /// Raises the patience for a delay: a late turn, a silence, or the time that records have waited for the
-    /// disk.
+    /// Raises the patience for a delay: a late turn, a silence, or the time that records have
+    /// waited for the disk.
     fn record_delay(&mut self, delay: Duration) {
         let Some(max_timeout) = self.patience.max_timeout else { return };
         if delay > max_timeout {
@@ -207,7 +220,8 @@ impl Common {
         }
         let needed = max_timeout.min(delay * DELAY_FACTOR);
         mutate!(needed, PatienceWithoutLimit => delay * DELAY_FACTOR);
-        // A longer delay raises the patience. One that needs exactly the present patience restarts its half-life.
+        // A longer delay raises the patience. One that needs exactly the present patience restarts
+        // its half-life.
         let sustains_patience = needed >= self.patience.timeout;
         mutate!(sustains_patience, NoPatience => false);
         if sustains_patience {
@@ -215,12 +229,15 @@ impl Common {
         }
     }
 
-    /// Sets the patience, but not below the election timeout. A running election timer grows with the patience.
+    /// Sets the patience, but not below the election timeout. A running election timer grows with
+    /// the patience.
     #[cold]
     fn set_patience(&mut self, timeout: Duration) {
         let timeout = timeout.max(self.settings.election_timeout);
         debug_assert!(
-            self.patience.max_timeout.is_some_and(|max| timeout <= max.max(self.settings.election_timeout)),
+            self.patience
+                .max_timeout
+                .is_some_and(|max| timeout <= max.max(self.settings.election_timeout)),
             "the patience stays within its limit"
         );
         let increase = timeout.saturating_sub(self.patience.timeout);
@@ -234,7 +251,8 @@ impl Common {
         }
     }
 
-    /// Records for the status that the leader of the current term is given up. Each term counts once.
+    /// Records for the status that the leader of the current term is given up. Each term counts
+    /// once.
     pub(super) fn record_lost_term(&mut self) {
         if self.patience.lost_terms.last != self.term && self.is_bootstrapped() {
             self.patience.lost_terms.record(self.term, self.now);
@@ -248,19 +266,23 @@ impl Raft {
         self.common.patience.timeout
     }
 
-    /// Returns by when a follower or candidate asks to be woken: within two heartbeats, only to measure how late it is woken.
+    /// Returns by when a follower or candidate asks to be woken: within two heartbeats, only to
+    /// measure how late it is woken.
     #[inline]
     pub(super) fn next_turn_due_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
         // A non-voter without a leader has no timeout to adapt.
-        let measures = patience.max_timeout.is_some() && (leader.is_some() || self.common.is_voter());
+        let measures =
+            patience.max_timeout.is_some() && (leader.is_some() || self.common.is_voter());
         measures.then(|| *now + settings.two_heartbeats)
     }
 
-    /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, and to the half-life.
+    /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, and to
+    /// the half-life.
     #[inline]
     pub(super) fn advance_clock(&mut self, now: Instant) {
-        // `common.now` is still the time of the previous turn, so this is the deadline that that turn has set.
+        // `common.now` is still the time of the previous turn, so this is the deadline that that
+        // turn has set.
         let due = match &self.role {
             Role::Leader(leader) => Some(leader.heartbeat_at),
             Role::Follower | Role::Candidate(_) => self.next_turn_due_at(),
@@ -294,7 +316,8 @@ impl Raft {
             patience.late_turns.record(delay, *now);
         }
         self.common.record_delay(delay);
-        // This node could not receive while it stood still, so the delay must not count as a lack of contact (`contact.rs`).
+        // This node could not receive while it stood still, so the delay must not count as a lack
+        // of contact (`contact.rs`).
         self.excuse_late_turn(delay);
     }
 
@@ -306,25 +329,27 @@ impl Raft {
     /// Records that a snapshot transfer advances, or is about to begin.
     pub(crate) fn expect_snapshot_transfer(&mut self) {
         let Common { patience, now, settings, .. } = &mut self.common;
-        patience.snapshot_transfer_until = *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
+        patience.snapshot_transfer_until =
+            *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
     }
 
-    /// Shortens the election timer to that of a node without delays. A follower calls this when it has lost its leader
-    /// for certain, or abandons a slow one. With a raised patience, it would campaign later than that slow leader, which would be
-    /// elected again.
+    /// Shortens the election timer to that of a node without delays. A follower calls this when it
+    /// has lost its leader for certain, or abandons a slow one. With a raised patience, it would
+    /// campaign later than that slow leader, which would be elected again.
     pub(crate) fn hurry_election(&mut self) {
         let common = &mut self.common;
         let timeout = common.settings.election_timeout;
         let is_patient = common.patience.timeout > timeout;
         mutate!(is_patient, PatientWithAYieldingLeader => false);
         if is_patient {
-            let wait = common.prng.once_to_twice(timeout) + timeout * common.extra_election_timeouts();
+            let wait =
+                common.prng.once_to_twice(timeout) + timeout * common.extra_election_timeouts();
             common.election.election_at = common.election.election_at.min(common.now + wait);
         }
     }
 
-    /// Ends the silence of the previous leader, and raises the patience if this node had stepped down too
-    /// early (rule 2).
+    /// Ends the silence of the previous leader, and raises the patience if this node had stepped
+    /// down too early (rule 2).
     pub(super) fn on_election_won(&mut self) {
         let previous_contact = self.common.patience.last_leader_contact.take();
         self.common.record_silence(previous_contact);
@@ -344,8 +369,8 @@ impl Raft {
         let Patience { late_turns, timeout, .. } = &self.common.patience;
         late_turns.is_long(self.common.now).then(|| {
             format!(
-                "this process gets too little CPU: it stood still for {} ms, and waits {} ms for a silent member; raise its CPU limit, \
-                 or lower the load",
+                "this process gets too little CPU: it stood still for {} ms, and waits {} ms for \
+                 a silent member; raise its CPU limit, or lower the load",
                 millis(late_turns.last),
                 millis(*timeout)
             )
@@ -356,7 +381,11 @@ impl Raft {
     pub(crate) fn election_storm(&self) -> Option<String> {
         let lost = &self.common.patience.lost_terms;
         lost.is_long(self.common.now).then(|| {
-            format!("{} leaders in a row were lost to timeouts: check CPU, network and disks; `timeline` names the causes", lost.count)
+            format!(
+                "{} leaders in a row were lost to timeouts: check CPU, network and disks; \
+                 `timeline` names the causes",
+                lost.count
+            )
         })
     }
 }

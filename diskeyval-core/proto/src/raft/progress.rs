@@ -27,7 +27,8 @@ pub(crate) struct Progress {
     pub(crate) awaited: Index,
     /// The last commit did not need this follower (`pacing.rs`).
     pub(super) is_spare: bool,
-    /// Until when pacing holds entries back. After that time, nothing is held before all entries were sent.
+    /// Until when pacing holds entries back. After that time, nothing is held before all entries
+    /// were sent.
     pub(super) held_until: Option<Instant>,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
@@ -54,8 +55,8 @@ pub(crate) enum Replication {
     },
     /// The logs match: appends are sent without waiting, as far as the window allows.
     Stream { next: Index, in_flight: VecDeque<InFlight>, bytes: usize },
-    /// The follower needs compacted entries, so it gets the snapshot that ends with this entry; zero before
-    /// the transfer starts.
+    /// The follower needs compacted entries, so it gets the snapshot that ends with this entry;
+    /// zero before the transfer starts.
     Snapshot { last: EntryId },
 }
 
@@ -76,8 +77,8 @@ pub(crate) struct Sent {
 }
 
 impl Progress {
-    /// Returns the state of a follower on a new link. Without a known match, the first append starts at
-    /// `next`.
+    /// Returns the state of a follower on a new link. Without a known match, the first append
+    /// starts at `next`.
     pub(crate) fn new(incarnation: Incarnation, matched: Index, next: Index) -> Progress {
         let next = if matched > Index(0) { matched.next() } else { next };
         debug_assert!(next > matched, "replication starts after the match index");
@@ -110,17 +111,21 @@ impl Progress {
         }
     }
 
-    /// Begins the search for the last common entry no earlier than here: the follower may have entries that no leader has sent.
+    /// Begins the search for the last common entry no earlier than here: the follower may have
+    /// entries that no leader has sent.
     pub(super) fn probe_from(&mut self, next: Index) {
         if let Replication::Probe { next: first, .. } = &mut self.replication {
             *first = next.max(*first);
         }
     }
 
-    /// Returns `true` if the next entry to send is after `matched`, or the follower gets a snapshot.
+    /// Returns `true` if the next entry to send is after `matched`, or the follower gets a
+    /// snapshot.
     fn is_next_after_matched(&self) -> bool {
         match self.replication {
-            Replication::Probe { next, .. } | Replication::Stream { next, .. } => next > self.matched,
+            Replication::Probe { next, .. } | Replication::Stream { next, .. } => {
+                next > self.matched
+            }
             Replication::Snapshot { .. } => true,
         }
     }
@@ -146,8 +151,8 @@ impl Progress {
         Sent { at: now, round: self.sent_round }
     }
 
-    /// Handles an acknowledgement up to `matched`. `base` is the last compacted entry. Returns `true` if
-    /// the follower has made progress.
+    /// Handles an acknowledgement up to `matched`. `base` is the last compacted entry. Returns
+    /// `true` if the follower has made progress.
     pub(crate) fn on_appended(&mut self, matched: Index, base: Index, now: Instant) -> bool {
         let has_advanced = matched > self.matched;
         self.matched = self.matched.max(matched);
@@ -155,20 +160,29 @@ impl Progress {
         match &mut self.replication {
             // The follower may have received the entries from a previous leader as well.
             Replication::Snapshot { .. } if self.matched >= base => {
-                self.replication =
-                    Replication::Stream { next: self.matched.next(), in_flight: VecDeque::new(), bytes: 0 };
+                self.replication = Replication::Stream {
+                    next: self.matched.next(),
+                    in_flight: VecDeque::new(),
+                    bytes: 0,
+                };
             }
-            // The snapshot is complete, but the log was compacted further meanwhile. The follower needs a
-            // newer snapshot.
-            Replication::Snapshot { last } if self.matched >= last.index => *last = EntryId::default(),
+            // The snapshot is complete, but the log was compacted further meanwhile. The follower
+            // needs a newer snapshot.
+            Replication::Snapshot { last } if self.matched >= last.index => {
+                *last = EntryId::default()
+            }
             Replication::Snapshot { .. } => {}
-            // The follower has stored only a part for lack of room, so it would reject the rest as well.
+            // The follower has stored only a part for lack of room, so it would reject the rest as
+            // well.
             Replication::Probe { next, asked: Some(asked) } if self.matched < asked.last => {
                 *next = self.matched.next().max(*next);
             }
             Replication::Probe { .. } => {
-                self.replication =
-                    Replication::Stream { next: self.matched.next(), in_flight: VecDeque::new(), bytes: 0 };
+                self.replication = Replication::Stream {
+                    next: self.matched.next(),
+                    in_flight: VecDeque::new(),
+                    bytes: 0,
+                };
             }
             Replication::Stream { next, in_flight, bytes } => {
                 // The follower may acknowledge late what it received on an earlier link.
@@ -189,9 +203,9 @@ impl Progress {
         has_advanced
     }
 
-    /// Returns the round that preceded the oldest unanswered append, if that append was sent by `overdue_cutoff`. On
-    /// a slow link the append may still be in transit; the confirmation of a later round shows that it has
-    /// arrived.
+    /// Returns the round that preceded the oldest unanswered append, if that append was sent by
+    /// `overdue_cutoff`. On a slow link the append may still be in transit; the confirmation of a
+    /// later round shows that it has arrived.
     pub(crate) fn round_before_overdue_append(&self, overdue_cutoff: Instant) -> Option<u64> {
         let first = match &self.replication {
             Replication::Probe { asked, .. } => asked.map(|asked| asked.sent),
@@ -201,7 +215,8 @@ impl Progress {
         first.filter(|sent| sent.at <= overdue_cutoff).map(|sent| sent.round)
     }
 
-    /// Returns the last entry that was sent, if an overdue append is known to have arrived (`overdue_appends.rs`).
+    /// Returns the last entry that was sent, if an overdue append is known to have arrived
+    /// (`overdue_appends.rs`).
     pub(super) fn last_sent_if_overdue(&self, overdue_cutoff: Instant) -> Option<Index> {
         if self.confirmed_round <= self.round_before_overdue_append(overdue_cutoff)? {
             return None;
@@ -213,8 +228,8 @@ impl Progress {
         }
     }
 
-    /// Records that an empty append after `prev` is sent. A stream goes on: a follower that waits for its disk needs further
-    /// entries only in memory, to answer its callers.
+    /// Records that an empty append after `prev` is sent. A stream goes on: a follower that waits
+    /// for its disk needs further entries only in memory, to answer its callers.
     pub(super) fn on_empty_probe_sent(&mut self, prev: Index, now: Instant) {
         let probe = InFlight { sent: self.sent(now), last: prev, bytes: 0 };
         let next = prev.next();
@@ -225,12 +240,17 @@ impl Progress {
             Replication::Stream { in_flight, .. } => {
                 in_flight.front_mut().into_iter().for_each(|oldest| oldest.sent = probe.sent);
             }
-            // The follower has not rejected an empty probe, so the logs match, and only its disk holds back the answer.
+            // The follower has not rejected an empty probe, so the logs match, and only its disk
+            // holds back the answer.
             Replication::Probe { asked: Some(asked), .. } if asked.bytes == 0 => {
-                self.replication = Replication::Stream { next, in_flight: VecDeque::from([probe]), bytes: 0 };
+                self.replication =
+                    Replication::Stream { next, in_flight: VecDeque::from([probe]), bytes: 0 };
             }
-            // The follower may have dropped the entries for lack of room. It would then reject a whole window.
-            Replication::Probe { .. } => self.replication = Replication::Probe { next, asked: Some(probe) },
+            // The follower may have dropped the entries for lack of room. It would then reject a
+            // whole window.
+            Replication::Probe { .. } => {
+                self.replication = Replication::Probe { next, asked: Some(probe) }
+            }
             Replication::Snapshot { .. } => {}
         }
         debug_assert!(self.is_next_after_matched(), "no probe goes below the match index");
@@ -245,8 +265,8 @@ impl Progress {
         self.replication = Replication::Probe { next, asked: None };
     }
 
-    /// Handles a rejection of `probed`. `next_probe` is the next candidate for the last common entry. Returns
-    /// `false` if the answer is outdated.
+    /// Handles a rejection of `probed`. `next_probe` is the next candidate for the last common
+    /// entry. Returns `false` if the answer is outdated.
     pub(crate) fn on_conflict(&mut self, probed: Index, next_probe: Index) -> bool {
         let is_current = match &self.replication {
             Replication::Probe { next, asked } => asked.is_some() && probed.next() == *next,
@@ -287,21 +307,27 @@ mod tests {
         assert!(matches!(progress.replication, Replication::Stream { next: Index(8), .. }));
     }
 
-    /// A follower without room would reject all further appends, and they would be sent again as fast as
-    /// the link allows.
+    /// A follower without room would reject all further appends, and they would be sent again as
+    /// fast as the link allows.
     #[test]
     fn after_a_partly_stored_probe_the_follower_is_probed_again() {
         let mut progress = probing(8);
         let asked = InFlight { last: Index(20), bytes: 100, ..ASKED };
         progress.replication = Replication::Probe { next: Index(8), asked: Some(asked) };
         progress.on_appended(Index(9), Index(0), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: Some(_) }));
+        assert!(matches!(
+            progress.replication,
+            Replication::Probe { next: Index(10), asked: Some(_) }
+        ));
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), None, "it may be on its way");
         progress.confirmed_round = 2;
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), Some(Index(20)));
         progress.on_empty_probe_sent(Index(20), Instant::ZERO);
         assert!(progress.on_conflict(Index(20), Index(9)));
-        assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: None }));
+        assert!(matches!(
+            progress.replication,
+            Replication::Probe { next: Index(10), asked: None }
+        ));
         progress.replication = Replication::Probe { next: Index(10), asked: Some(asked) };
         progress.on_appended(Index(20), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { next: Index(21), .. }));
@@ -338,12 +364,16 @@ mod tests {
         progress.replication = Replication::Snapshot { last: EntryId::new(40, 2) };
         assert!(!progress.on_conflict(Index(7), Index(2)), "a late refusal is no news");
         progress.on_appended(Index(9), Index(30), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Snapshot { .. }), "31 follows 30, not 9");
+        assert!(
+            matches!(progress.replication, Replication::Snapshot { .. }),
+            "31 follows 30, not 9"
+        );
         progress.on_appended(Index(30), Index(30), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { next: Index(31), .. }));
     }
 
-    /// The log was full and was compacted during the transfer, so the snapshot ends before the log begins.
+    /// The log was full and was compacted during the transfer, so the snapshot ends before the log
+    /// begins.
     #[test]
     fn a_follower_gets_another_snapshot_if_the_log_was_compacted_meanwhile() {
         let mut progress = probing(8);
@@ -353,7 +383,9 @@ mod tests {
             matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::new(40, 2))
         );
         progress.on_appended(Index(40), Index(50), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::default()));
+        assert!(
+            matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::default())
+        );
     }
 
     /// The next entry to send is always after the last match.
@@ -369,7 +401,9 @@ mod tests {
     fn acknowledgements_free_the_append_window() {
         let mut progress = probing(1);
         progress.on_appended(Index(0), Index(0), Instant::ZERO);
-        let Replication::Stream { in_flight, bytes, .. } = &mut progress.replication else { panic!() };
+        let Replication::Stream { in_flight, bytes, .. } = &mut progress.replication else {
+            panic!()
+        };
         let sent = SENT;
         in_flight.extend([
             InFlight { sent, last: Index(3), bytes: 30 },

@@ -1,19 +1,23 @@
-//! Whether the disk of a follower is *quick*: an append takes at most twice as long as a heartbeat, so an fsync takes at most a round trip.
+//! Whether the disk of a follower is *quick*: an append takes at most twice as long as a heartbeat,
+//! so an fsync takes at most a round trip.
 //!
-//! The leader times both. It vouches for entries only beside quick followers (`shared_commit.rs`). No rule of safety depends on this.
+//! The leader times both. It vouches for entries only beside quick followers (`shared_commit.rs`).
+//! No rule of safety depends on this.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
 use crate::types::{Index, Instant};
 
-/// The number of unanswered heartbeats that are remembered. Only a follower that ignores its leader leaves more open.
+/// The number of unanswered heartbeats that are remembered. Only a follower that ignores its leader
+/// leaves more open.
 const MAX_HEARTBEATS: usize = 512;
 
 /// The times of one link.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Quickness {
-    /// When each unanswered heartbeat was sent. Most have no number, but a follower answers them in order.
+    /// When each unanswered heartbeat was sent. Most have no number, but a follower answers them in
+    /// order.
     heartbeats: VecDeque<Instant>,
     /// How long the last answered heartbeat took.
     round_trip: Option<Duration>,
@@ -31,9 +35,11 @@ impl Quickness {
             && self.append.is_none_or(|(_, sent_at)| self.is_in_time(sent_at, now))
     }
 
-    /// On a new link, the first append is answered before any heartbeat. It counts as in time, so that the next write can gain.
+    /// On a new link, the first append is answered before any heartbeat. It counts as in time, so
+    /// that the next write can gain.
     fn is_in_time(&self, sent_at: Instant, now: Instant) -> bool {
-        self.round_trip.is_none_or(|round_trip| now.since(sent_at) <= round_trip.saturating_add(round_trip))
+        self.round_trip
+            .is_none_or(|round_trip| now.since(sent_at) <= round_trip.saturating_add(round_trip))
     }
 
     pub(super) fn on_heartbeat_sent(&mut self, now: Instant) {
@@ -58,7 +64,8 @@ impl Quickness {
     pub(super) fn on_appended(&mut self, matched: Index, now: Instant) {
         let Some((_, sent_at)) = self.append.take_if(|(last, _)| *last <= matched) else { return };
         self.was_quick = self.is_in_time(sent_at, now);
-        // Earlier heartbeats that are still open were ignored. Each would make all later ones look slow.
+        // Earlier heartbeats that are still open were ignored. Each would make all later ones look
+        // slow.
         while self.heartbeats.pop_front_if(|at| *at < sent_at).is_some() {}
     }
 }

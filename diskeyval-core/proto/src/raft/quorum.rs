@@ -1,10 +1,10 @@
-//! Computes what a majority has reached. A *half* is a set of voters that needs a majority of its own: there
-//! are two during joint consensus, and otherwise one.
+//! Computes what a majority has reached. A *half* is a set of voters that needs a majority of its
+//! own: there are two during joint consensus, and otherwise one.
 
 use crate::types::{Incarnation, MAX_MEMBERS, NodeId, VoterSet};
 
-/// Returns the highest value that a majority of each half has reached. In each half, only the values of its
-/// voters count.
+/// Returns the highest value that a majority of each half has reached. In each half, only the
+/// values of its voters count.
 pub(crate) fn reached<'h, 'v, T: Ord + Copy>(
     halves: impl Iterator<Item = VoterSet<'h>>,
     values: impl Iterator<Item = (&'v NodeId, Incarnation, T)> + Clone,
@@ -32,8 +32,8 @@ fn reached_by_each<'h, 'v, T: Ord + Copy>(
     per_half.min().flatten()
 }
 
-/// Returns the highest value that at least `quorum` members have reached. Members without a known value are
-/// missing in `values`. There are at most [`MAX_MEMBERS`].
+/// Returns the highest value that at least `quorum` members have reached. Members without a known
+/// value are missing in `values`. There are at most [`MAX_MEMBERS`].
 fn reached_by<T: Ord + Copy>(values: impl Iterator<Item = T>, quorum: usize) -> Option<T> {
     let mut highest_first: [Option<T>; MAX_MEMBERS] = [None; MAX_MEMBERS];
     let kept = highest_first.get_mut(..quorum)?;
@@ -60,7 +60,8 @@ mod tests {
             for known in 0..=u32::try_from(members).expect("small") {
                 for code in 0..4usize.pow(known) {
                     let values: Vec<usize> = (0..known).map(|n| code / 4usize.pow(n) % 4).collect();
-                    let counted = (0..4).rev().find(|v| values.iter().filter(|x| *x >= v).count() >= quorum);
+                    let counted =
+                        (0..4).rev().find(|v| values.iter().filter(|x| *x >= v).count() >= quorum);
                     assert_eq!(
                         reached_by(values.iter().copied(), quorum),
                         counted,

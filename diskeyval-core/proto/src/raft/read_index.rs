@@ -1,12 +1,15 @@
-//! Linearizable reads (ReadIndex): the leader lets a majority confirm that it still leads, once for all
-//! waiting reads.
+//! Linearizable reads (ReadIndex): the leader lets a majority confirm that it still leads, once for
+//! all waiting reads.
 //!
 //! 1. The number of a round is unique within a process run, across terms.
-//! 2. A round starts after the reads that it serves were requested, and after an entry of the leader's term
-//!    is committed. Its index is the last entry that any node may have committed by then (`shared_commit.rs`).
-//! 3. A confirmation counts only in the term and on the link of its round. It counts for all earlier rounds, too.
-//! 4. If the leader and the follower that asks are a majority, the question is the confirmation, and there is no round. A follower asks
-//!    only the leader of its present term, and after its reads were requested. So neither of the two had a later term by then.
+//! 2. A round starts after the reads that it serves were requested, and after an entry of the
+//!    leader's term is committed. Its index is the last entry that any node may have committed by
+//!    then (`shared_commit.rs`).
+//! 3. A confirmation counts only in the term and on the link of its round. It counts for all
+//!    earlier rounds, too.
+//! 4. If the leader and the follower that asks are a majority, the question is the confirmation,
+//!    and there is no round. A follower asks only the leader of its present term, and after its
+//!    reads were requested. So neither of the two had a later term by then.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -19,8 +22,8 @@ use crate::raft::leader::Leader;
 use crate::raft::quorum::{nearly_reached, reached};
 use crate::types::{Index, Instant, NodeId};
 
-/// How long reads wait for the answer to an earlier round or request, so that many share the next one. Where an answer takes
-/// longer, several are open at once, and no read takes two round trips.
+/// How long reads wait for the answer to an earlier round or request, so that many share the next
+/// one. Where an answer takes longer, several are open at once, and no read takes two round trips.
 pub(crate) const READ_GATHERING: Duration = Duration::from_micros(500);
 
 /// The origin of a request to the leader.
@@ -38,7 +41,9 @@ impl Requester {
         match (self, other) {
             (Requester::Own(_), Requester::Own(_)) => true,
             (Requester::Peer(peer, _), Requester::Peer(other, _)) => peer == other,
-            (Requester::Own(_), Requester::Peer(..)) | (Requester::Peer(..), Requester::Own(_)) => false,
+            (Requester::Own(_), Requester::Peer(..)) | (Requester::Peer(..), Requester::Own(_)) => {
+                false
+            }
         }
     }
 
@@ -75,8 +80,8 @@ impl Round {
     }
 }
 
-/// The largest number of unanswered requests. Honest nodes have a few dozen open requests each, so only a faulty peer
-/// can reach this.
+/// The largest number of unanswered requests. Honest nodes have a few dozen open requests each, so
+/// only a faulty peer can reach this.
 pub(super) const MAX_REQUESTERS: usize = 1024;
 
 impl Rounds {
@@ -96,8 +101,8 @@ impl Rounds {
         Ok(())
     }
 
-    /// Drops the requests of a member whose link is down. Its next process starts to count at one again,
-    /// and would take a late answer for its own.
+    /// Drops the requests of a member whose link is down. Its next process starts to count at one
+    /// again, and would take a late answer for its own.
     pub(super) fn forget(&mut self, peer: &NodeId) {
         self.waiting.retain(|requester| !requester.is_peer(peer));
         self.open.retain_mut(|round| {
@@ -113,14 +118,21 @@ impl Rounds {
 
     /// Returns `true` if a read waits, and no round is open or the open ones are slow.
     pub(super) fn is_due(&self, now: Instant) -> bool {
-        !self.waiting.is_empty() && self.open.front().is_none_or(|round| now >= round.began + READ_GATHERING)
+        !self.waiting.is_empty()
+            && self.open.front().is_none_or(|round| now >= round.began + READ_GATHERING)
     }
 
     /// Opens a round for all waiting reads.
     pub(super) fn begin(&mut self, number: u64, index: Index, now: Instant) {
         debug_assert!(!self.waiting.is_empty(), "a round serves at least one read");
-        debug_assert!(self.open.back().is_none_or(|last| last.number < number), "round numbers increase");
-        debug_assert!(self.open.back().is_none_or(|last| last.index <= index), "read indexes never decrease");
+        debug_assert!(
+            self.open.back().is_none_or(|last| last.number < number),
+            "round numbers increase"
+        );
+        debug_assert!(
+            self.open.back().is_none_or(|last| last.index <= index),
+            "read indexes never decrease"
+        );
         let requesters = core::mem::take(&mut self.waiting);
         self.open.push_back(Round { number, index, began: now, requesters });
     }
@@ -134,7 +146,9 @@ impl Rounds {
     pub(super) fn confirmed(&mut self, number: u64) -> Vec<(Requester, Option<Index>)> {
         let mut answers = Vec::new();
         while let Some(round) = self.open.pop_front_if(|round| round.is_confirmed_by(number)) {
-            answers.extend(round.requesters.into_iter().map(|requester| (requester, Some(round.index))));
+            answers.extend(
+                round.requesters.into_iter().map(|requester| (requester, Some(round.index))),
+            );
         }
         answers
     }
@@ -147,7 +161,8 @@ impl Rounds {
 }
 
 impl Leader {
-    /// Starts a round if one is due, and answers the reads of the rounds that a majority has confirmed.
+    /// Starts a round if one is due, and answers the reads of the rounds that a majority has
+    /// confirmed.
     pub(super) fn confirm_reads(&mut self, common: &mut Common) {
         if self.rounds.is_idle() && !self.lease.awaits_confirmation() {
             return;
@@ -189,8 +204,8 @@ impl Leader {
     /// Returns the time before which no other node can lead.
     pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
         let until = self.lease.until()?;
-        // An outgoing leader is no voter of the new configuration, whose members may elect another leader
-        // in spite of the lease.
+        // An outgoing leader is no voter of the new configuration, whose members may elect another
+        // leader in spite of the lease.
         let is_valid = common.is_voter() && self.is_established(common);
         is_valid.then_some(until)
     }

@@ -13,8 +13,8 @@ use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
 use crate::types::{ClusterId, EntryId, Index, earlier};
 
 impl Leader {
-    /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow, and then
-    /// the commit index.
+    /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow,
+    /// and then the commit index.
     pub(super) fn replicate(&mut self, common: &mut Common) {
         let last = common.log.last().index;
         self.pacing.due_at = None;
@@ -24,8 +24,9 @@ impl Leader {
             if progress.was_sent_up_to(last) {
                 continue;
             }
-            // Entries for a spare follower, one that is not needed for the majority, may wait, unless a leadership transfer or the follower
-            // itself needs them now. `hold_if_spare` sets `held_until`.
+            // Entries for a spare follower, one that is not needed for the majority, may wait,
+            // unless a leadership transfer or the follower itself needs them now. `hold_if_spare`
+            // sets `held_until`.
             let is_held = self.pacing.hold_if_spare(progress, last, common.now);
             if is_held
                 && self.transfer.is_none()
@@ -37,8 +38,10 @@ impl Leader {
             }
             while let Some((append, entry_count)) = take_next_append(progress, common, &header) {
                 common.metrics.append_entries_sent += 1;
-                common
-                    .send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count));
+                common.send(
+                    peer.clone(),
+                    Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count),
+                );
             }
             if progress.was_sent_up_to(last) {
                 progress.held_until = None;
@@ -56,8 +59,8 @@ pub(super) fn append_header(common: &Common) -> AppendHeader {
     AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit }
 }
 
-/// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
-/// Records the append as in flight, or marks the follower as needing a snapshot.
+/// Returns the next append message for a follower, if one may be sent now, and the number of its
+/// entries. Records the append as in flight, or marks the follower as needing a snapshot.
 /// The entries themselves are copied from the log when the message is sent.
 fn take_next_append(
     progress: &mut Progress,
@@ -69,7 +72,11 @@ fn take_next_append(
     let from = match &progress.replication {
         Replication::Probe { asked: Some(_), .. } => return None,
         Replication::Probe { next, .. } => *next,
-        Replication::Stream { next, bytes, .. } if *next <= last && is_window_open(common, *bytes) => *next,
+        Replication::Stream { next, bytes, .. }
+            if *next <= last && is_window_open(common, *bytes) =>
+        {
+            *next
+        }
         Replication::Stream { .. } | Replication::Snapshot { .. } => return None,
     };
     let prev = Index(from.0 - 1);
@@ -80,9 +87,13 @@ fn take_next_append(
     };
     let prev = EntryId { index: prev, term };
     let fitting = common.log.batch(from, max_batch_bytes(common));
-    // A membership entry is large when it is decoded, so it counts as several entries towards `MAX_BATCH_ENTRIES`.
-    let max_entries =
-        if common.has_members_from(from) { count_fitting_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
+    // A membership entry is large when it is decoded, so it counts as several entries towards
+    // `MAX_BATCH_ENTRIES`.
+    let max_entries = if common.has_members_from(from) {
+        count_fitting_batch(fitting.clone())
+    } else {
+        MAX_BATCH_ENTRIES
+    };
     let mut entry_count = 0;
     let mut size = 0;
     for entry in fitting.take(max_entries) {
@@ -90,8 +101,8 @@ fn take_next_append(
         size += entry.len();
     }
     if entry_count == 0 && from <= last {
-        // The entry `from` was compacted. The check of `prev` above rules that out, so this only keeps the caller's
-        // loop from running for ever if that check is wrong.
+        // The entry `from` was compacted. The check of `prev` above rules that out, so this only
+        // keeps the caller's loop from running for ever if that check is wrong.
         return None;
     }
     let sent_up_to = Index(prev.index.0 + entry_count as u64);
@@ -120,10 +131,12 @@ pub(super) fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
     is_open
 }
 
-/// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
+/// Returns the size limit of one append. The window limits it, so that the memory for one peer is
+/// bounded.
 #[inline]
 fn max_batch_bytes(common: &Common) -> usize {
-    // Like `is(Mutant::…)`: two mutants need one entry in each append, and an append always takes at least one.
+    // Like `is(Mutant::…)`: two mutants need one entry in each append, and an append always takes
+    // at least one.
     if want_small_batches() {
         return 0;
     }

@@ -1,9 +1,11 @@
-//! Members with damaged files. They do not take part until a leader permits them to reset their storage.
+//! Members with damaged files. They do not take part until a leader permits them to reset their
+//! storage.
 //!
-//! 1. A damaged member is no follower: it gets no entries, and its earlier acknowledgements do not count.
+//! 1. A damaged member is no follower: it gets no entries, and its earlier acknowledgements do not
+//!    count.
 //! 2. The leader permits a reset only while a majority without that member is linked and holds all
-//!    entries that any node may have committed, and no membership change is in progress. Otherwise the damaged files may contain
-//!    the only copy.
+//!    entries that any node may have committed, and no membership change is in progress. Otherwise
+//!    the damaged files may contain the only copy.
 //! 3. After the reset, the member is admitted like any new incarnation; see `seats.rs`.
 
 use alloc::vec::Vec;
@@ -68,8 +70,8 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if a majority of admitted, linked voters holds all that any node may have committed, without this
-    /// member.
+    /// Returns `true` if a majority of admitted, linked voters holds all that any node may have
+    /// committed, without this member.
     fn holds_everything_without(&self, common: &Common, member: &NodeId) -> bool {
         let committed = self.possibly_committed(common);
         mutate!(committed, ResetIgnoresVouched => common.commit);

@@ -1,11 +1,13 @@
 //! Full disks.
 //!
-//! 1. A leader with a full disk transfers leadership to a voter that has room. Until it has room again, it
-//!    starts elections later than the others, and nobody transfers leadership to it by preference.
-//! 2. Followers without room reject writes that are already in the leader's log. Then no later entry can be
-//!    committed, not even the first entry of a term, so reads stop as well. If there is a majority without
-//!    the leader, the leader steps down and starts elections last, as do the voters with room that hold
-//!    those writes. The others continue with a log that ends before those writes.
+//! 1. A leader with a full disk transfers leadership to a voter that has room. Until it has room
+//!    again, it starts elections later than the others, and nobody transfers leadership to it by
+//!    preference.
+//! 2. Followers without room reject writes that are already in the leader's log. Then no later
+//!    entry can be committed, not even the first entry of a term, so reads stop as well. If there
+//!    is a majority without the leader, the leader steps down and starts elections last, as do the
+//!    voters with room that hold those writes. The others continue with a log that ends before
+//!    those writes.
 
 use alloc::vec::Vec;
 
@@ -18,16 +20,17 @@ use crate::types::NodeId;
 /// A leader steps down if no follower has stored anything for this many election timeouts.
 const STUCK_TIMEOUTS: u32 = 10;
 
-/// The number of election timeouts by which a node without room delays its elections, if others have room.
+/// The number of election timeouts by which a node without room delays its elections, if others
+/// have room.
 const DELAY_WITHOUT_ROOM: u32 = 2;
 
-/// The number of election timeouts by which a node delays its elections if a majority could not store its
-/// log.
+/// The number of election timeouts by which a node delays its elections if a majority could not
+/// store its log.
 const DELAY_AFTER_STUCK: u32 = 4;
 
 impl Common {
-    /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than the
-    /// leader's, because its last snapshot may be older, but at most twice as long.
+    /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than
+    /// the leader's, because its last snapshot may be older, but at most twice as long.
     pub(super) fn has_room(&self, size: usize) -> bool {
         let is_full = self.log.stored_bytes() + size > self.settings.log_bytes.saturating_mul(2);
         !is_full && !self.needs_reserve(size)
@@ -43,7 +46,8 @@ impl Common {
 
     /// Returns `true` if this node may have stored writes for which no majority has room.
     fn may_hold_rejected_writes(&self) -> bool {
-        let may_hold = !self.majority_has_room() && !self.is_full() && self.log.last().index > self.commit;
+        let may_hold =
+            !self.majority_has_room() && !self.is_full() && self.log.last().index > self.commit;
         mutate!(may_hold, RejectedLogIsElected => false);
         may_hold
     }
@@ -59,15 +63,16 @@ impl Common {
         }
     }
 
-    /// Returns `true` if enough voters have room to commit a write. Nodes that have reported nothing count
-    /// as having room.
+    /// Returns `true` if enough voters have room to commit a write. Nodes that have reported
+    /// nothing count as having room.
     #[inline(always)]
     fn majority_has_room(&self) -> bool {
         if self.peers.full.is_empty() && !self.is_full() {
             return true;
         }
-        let has_room =
-            |id: &NodeId| if *id == self.id { !self.is_full() } else { !self.peers.full.contains(id) };
+        let has_room = |id: &NodeId| {
+            if *id == self.id { !self.is_full() } else { !self.peers.full.contains(id) }
+        };
         self.configuration().is_majority(has_room)
     }
 }
@@ -76,8 +81,8 @@ impl Leader {
     /// Transfers leadership if the disk of this node is full and a voter has room. Called at every
     /// heartbeat. The pause grows with each failed attempt.
     pub(super) fn transfer_if_disk_full(&mut self, common: &mut Common) {
-        let is_pause_over =
-            common.now.since(self.stable_since) >= common.preference.pause(common.settings.election_timeout);
+        let is_pause_over = common.now.since(self.stable_since)
+            >= common.preference.pause(common.settings.election_timeout);
         if !common.is_full()
             || !is_pause_over
             || self.transfer.is_some()
@@ -102,8 +107,8 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if no follower has stored any uncommitted entry for a long time, although there is a
-    /// majority without this node.
+    /// Returns `true` if no follower has stored any uncommitted entry for a long time, although
+    /// there is a majority without this node.
     pub(super) fn is_stuck(&self, common: &Common) -> bool {
         let has_recent_contact = |id: &NodeId| {
             let last_contact = self.follower(id).filter(|follower| follower.linked);
@@ -139,7 +144,11 @@ impl Raft {
 
     /// Returns `true` if the disk of a node is full, as far as this one knows.
     pub(crate) fn is_disk_full(&self, id: &NodeId) -> bool {
-        if *id == self.common.id { self.common.is_full() } else { self.common.peers.full.contains(id) }
+        if *id == self.common.id {
+            self.common.is_full()
+        } else {
+            self.common.peers.full.contains(id)
+        }
     }
 
     pub(crate) fn majority_has_room(&self) -> bool {

@@ -1,15 +1,15 @@
-//! Membership changes that the leader makes by itself: it admits new incarnations of members, and stores
-//! the addresses that members report.
+//! Membership changes that the leader makes by itself: it admits new incarnations of members, and
+//! stores the addresses that members report.
 //!
-//! 1. One change at a time. It needs a committed entry of the current term, and the last change must be
-//!    committed.
-//! 2. A voter's seat does not pass from one incarnation to the next in one step: one entry empties it,
-//!    another one fills it. Each step is safe, because any two majorities of the same node ids share an id,
-//!    and that is never the seat that is empty on one side. A learner does not count, so its seat passes on
-//!    in one step.
-//! 3. A seat is emptied only if another incarnation has caught up, and the admitted one was silent for an
-//!    election timeout. A majority without it is available then, since the leader would have lost its quorum
-//!    otherwise.
+//! 1. One change at a time. It needs a committed entry of the current term, and the last change
+//!    must be committed.
+//! 2. A voter's seat does not pass from one incarnation to the next in one step: one entry empties
+//!    it, another one fills it. Each step is safe, because any two majorities of the same node ids
+//!    share an id, and that is never the seat that is empty on one side. A learner does not count,
+//!    so its seat passes on in one step.
+//! 3. A seat is emptied only if another incarnation has caught up, and the admitted one was silent
+//!    for an election timeout. A majority without it is available then, since the leader would have
+//!    lost its quorum otherwise.
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
@@ -17,10 +17,13 @@ use crate::raft::leader::{Follower, Leader};
 use crate::types::{Configuration, Incarnation, Membership, NodeId, Payload, Seat};
 
 impl Leader {
-    /// Completes the bootstrap: after the genesis is committed, an ordinary entry follows. Later, makes the
-    /// next membership change, requested or needed.
+    /// Completes the bootstrap: after the genesis is committed, an ordinary entry follows. Later,
+    /// makes the next membership change, requested or needed.
     pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
-        debug_assert!(self.transfer.is_none(), "the members do not change during a leadership transfer");
+        debug_assert!(
+            self.transfer.is_none(),
+            "the members do not change during a leadership transfer"
+        );
         if self.change.is_none() && self.seats_checked_for == Some(common.configuration().entry()) {
             debug_assert!(
                 matches!(common.configuration(), Configuration::Seats(_, members) if self.needed_change(common, members).is_none()),
@@ -76,12 +79,14 @@ impl Leader {
             .or_else(|| self.with_reported_addresses(common, members))
     }
 
-    /// Returns `true` if every linked member has its admitted incarnation. Then no seat needs a change
-    /// until a link comes up.
+    /// Returns `true` if every linked member has its admitted incarnation. Then no seat needs a
+    /// change until a link comes up.
     fn is_in_order(&self, members: &Membership) -> bool {
-        members.members().all(|seat| match self.follower(&seat.id).filter(|follower| follower.linked) {
-            Some(follower) => seat.bound == Some(follower.progress.incarnation),
-            None => true,
+        members.members().all(|seat| {
+            match self.follower(&seat.id).filter(|follower| follower.linked) {
+                Some(follower) => seat.bound == Some(follower.progress.incarnation),
+                None => true,
+            }
         })
     }
 
@@ -95,7 +100,8 @@ impl Leader {
         Some(members.with(id, |seat| seat.bound = Some(incarnation)))
     }
 
-    /// Returns the members with the seat of a silent incarnation emptied, if another one waits for it.
+    /// Returns the members with the seat of a silent incarnation emptied, if another one waits for
+    /// it.
     fn with_emptied_seat(&self, common: &Common, members: &Membership) -> Option<Membership> {
         let (id, _) = self.find_waiting(
             members.seats.iter(),
@@ -109,21 +115,23 @@ impl Leader {
         Some(members.with(id, |seat| seat.bound = None))
     }
 
-    /// Returns the members with a linked learner admitted, if its seat is empty or the admitted incarnation
-    /// is silent.
+    /// Returns the members with a linked learner admitted, if its seat is empty or the admitted
+    /// incarnation is silent.
     fn with_admitted_learner(&self, common: &Common, members: &Membership) -> Option<Membership> {
-        let is_free = |seat: &Seat, next| seat.bound.is_none() || self.is_replaceable(common, seat, next);
+        let is_free =
+            |seat: &Seat, next| seat.bound.is_none() || self.is_replaceable(common, seat, next);
         let (id, incarnation) = self.find_waiting(members.learners.iter(), |_| true, is_free)?;
         Some(members.with(id, |seat| seat.bound = Some(incarnation)))
     }
 
     /// Returns `true` if another incarnation is admitted, and silent.
     fn is_replaceable(&self, common: &Common, seat: &Seat, next: Incarnation) -> bool {
-        seat.bound.is_some_and(|bound| bound != next) && self.is_old_incarnation_silent(common, &seat.id)
+        seat.bound.is_some_and(|bound| bound != next)
+            && self.is_old_incarnation_silent(common, &seat.id)
     }
 
-    /// Returns the first seat that fulfils `is_wanted`, with its linked incarnation, if that fulfils
-    /// `is_fit`.
+    /// Returns the first seat that fulfils `is_wanted`, with its linked incarnation, if that
+    /// fulfils `is_fit`.
     fn find_waiting<'m>(
         &self,
         mut seats: impl Iterator<Item = &'m Seat>,

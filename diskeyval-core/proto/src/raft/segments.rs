@@ -1,5 +1,5 @@
-//! A list that grows at the end and is released at the beginning. The cost of each step does not depend on
-//! the length.
+//! A list that grows at the end and is released at the beginning. The cost of each step does not
+//! depend on the length.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -9,8 +9,8 @@ use crate::mutants::{Mutant, is};
 /// The number of elements in a segment.
 const SEGMENT_LEN: usize = 1024;
 
-/// Segments of equal size. Only the last one may be incomplete, and elements at the beginning of the first
-/// may be released.
+/// Segments of equal size. Only the last one may be incomplete, and elements at the beginning of
+/// the first may be released.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Segments<T> {
     segments: VecDeque<Vec<T>>,
@@ -54,7 +54,8 @@ impl<T: Default> Segments<T> {
         element
     }
 
-    /// Releases elements at the beginning. `prepare` gets the elements whose memory is about to be freed.
+    /// Releases elements at the beginning. `prepare` gets the elements whose memory is about to be
+    /// freed.
     pub(super) fn release(&mut self, count: usize, prepare: impl Fn(&[T])) {
         let count = count.min(self.len);
         self.len -= count;
@@ -76,9 +77,9 @@ impl<T: Default> Segments<T> {
         }
         // Elements can be large, so they do not wait for the rest of their segment.
         let first = self.segments.front_mut();
-        if let Some(released) =
-            first.and_then(|first| first.get_mut(self.released_len.saturating_sub(count)..self.released_len))
-        {
+        if let Some(released) = first.and_then(|first| {
+            first.get_mut(self.released_len.saturating_sub(count)..self.released_len)
+        }) {
             prepare(released);
             released.fill_with(T::default);
         }
@@ -100,19 +101,22 @@ impl<T: Default> Segments<T> {
     /// Returns the elements from a position on.
     pub(super) fn from(&self, at: usize) -> impl Iterator<Item = &T> + Clone {
         let start = self.released_len + at.min(self.len);
-        let segments =
-            self.segments.range((start / SEGMENT_LEN).min(self.segments.len())..).map(Vec::as_slice);
+        let segments = self
+            .segments
+            .range((start / SEGMENT_LEN).min(self.segments.len())..)
+            .map(Vec::as_slice);
         segments.enumerate().flat_map(move |(n, segment)| match n {
             0 => segment.get(start % SEGMENT_LEN..).unwrap_or_default(),
             _ => segment,
         })
     }
 
-    /// Returns how many elements at the beginning fulfil a condition. After the first that does not, none
-    /// may.
+    /// Returns how many elements at the beginning fulfil a condition. After the first that does
+    /// not, none may.
     pub(super) fn partition_point(&self, fulfils: impl Fn(&T) -> bool) -> usize {
         let full = self.segments.partition_point(|segment| segment.last().is_some_and(&fulfils));
-        // Released elements of the first segment precede all others, so they are counted as fulfilling.
+        // Released elements of the first segment precede all others, so they are counted as
+        // fulfilling.
         let skipped = if full == 0 { self.released_len } else { 0 };
         let within = self.segments.get(full).map_or(0, |segment| {
             segment.get(skipped..).map_or(0, |segment| skipped + segment.partition_point(&fulfils))
@@ -138,7 +142,10 @@ mod tests {
             for at in [0, SEGMENT_LEN - 1, SEGMENT_LEN, vector.len() - 1, vector.len()] {
                 assert_eq!(segments.get(at), vector.get(at));
                 assert!(segments.from(at).eq(vector.iter().skip(at)));
-                assert_eq!(segments.partition_point(|n| *n < at), vector.partition_point(|n| *n < at));
+                assert_eq!(
+                    segments.partition_point(|n| *n < at),
+                    vector.partition_point(|n| *n < at)
+                );
             }
         }
         for count in [1, 5, SEGMENT_LEN - 7, 1, 2, SEGMENT_LEN + 3, 0] {
@@ -151,7 +158,10 @@ mod tests {
                 assert_eq!(segments.get(at), vector.get(at));
                 assert!(segments.from(at).eq(vector.iter().skip(at)));
                 let limit = vector[0] + at;
-                assert_eq!(segments.partition_point(|n| *n < limit), vector.partition_point(|n| *n < limit));
+                assert_eq!(
+                    segments.partition_point(|n| *n < limit),
+                    vector.partition_point(|n| *n < limit)
+                );
             }
         }
         while let Some(last) = vector.pop() {

@@ -17,8 +17,9 @@ pub(super) struct RaftSettings {
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without read leases.
     pub(super) lease: Option<Duration>,
-    /// Whether the cluster may have observers: nodes that copy the committed log without being members. A new follower may
-    /// have been an observer, so the leader checks whether it has the entries of this term before sending them.
+    /// Whether the cluster may have observers: nodes that copy the committed log without being
+    /// members. A new follower may have been an observer, so the leader checks whether it has the
+    /// entries of this term before sending them.
     pub(super) may_have_observers: bool,
 }
 

@@ -1,7 +1,7 @@
 //! Shared commits: a follower of three voters commits by itself, so its writes take one round trip.
 //!
-//! The leader and one follower are a majority. So the follower can make the count that the leader would make on its
-//! acknowledgement, once it knows what is durable at the leader:
+//! The leader and one follower are a majority. So the follower can make the count that the leader
+//! would make on its acknowledgement, once it knows what is durable at the leader:
 //!
 //! ```text
 //! n2 -> leader   write
@@ -12,15 +12,19 @@
 //!
 //! Safety rests on these rules:
 //!
-//! 1. The leader vouches only for durable entries. Each `Stored`, also a repeated one, needs a latest membership that is committed, not
-//!    joint, and has three seats. Sender and receiver are admitted voters in it. The receiver has acknowledged an entry of this term,
-//!    so the leader has committed one.
-//! 2. A follower commits the lesser of the vouched index and its own durable acknowledgement. Both are of its present term.
-//! 3. A follower may have committed whatever was vouched for. So read indexes and reset permissions cover that, for the rest of the
-//!    term. A leader with lease reads answers from its own commit index, and never vouches.
+//! 1. The leader vouches only for durable entries. Each `Stored`, also a repeated one, needs a
+//!    latest membership that is committed, not joint, and has three seats. Sender and receiver are
+//!    admitted voters in it. The receiver has acknowledged an entry of this term, so the leader has
+//!    committed one.
+//! 2. A follower commits the lesser of the vouched index and its own durable acknowledgement. Both
+//!    are of its present term.
+//! 3. A follower may have committed whatever was vouched for. So read indexes and reset permissions
+//!    cover that, for the rest of the term. A leader with lease reads answers from its own commit
+//!    index, and never vouches.
 //!
-//! By rule 3, a read waits until a follower has stored the vouched entries. So the leader vouches only if a voter waits, and both
-//! followers will store them soon. A wrong guess about that only costs time.
+//! By rule 3, a read waits until a follower has stored the vouched entries. So the leader vouches
+//! only if a voter waits, and both followers will store them soon. A wrong guess about that only
+//! costs time.
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
@@ -32,7 +36,8 @@ use crate::raft::replication::is_window_open;
 use crate::raft::{Raft, Role};
 use crate::types::{Configuration, Index, NodeId, StorageKind, Term};
 
-/// The number of voters of which the leader and one follower are a majority, while a second follower can take the place of the first.
+/// The number of voters of which the leader and one follower are a majority, while a second
+/// follower can take the place of the first.
 const SEATS: usize = 3;
 
 /// What a follower knows to be durable in its present term.
@@ -40,7 +45,8 @@ const SEATS: usize = 3;
 pub(super) struct Durables {
     /// The last entry that the leader has vouched for.
     at_leader: Index,
-    /// The last entry that this node has acknowledged. Later entries of its log may come from another leader.
+    /// The last entry that this node has acknowledged. Later entries of its log may come from
+    /// another leader.
     here: Index,
 }
 
@@ -82,7 +88,8 @@ impl Common {
 }
 
 impl Leader {
-    /// Returns the last entry that any node may have committed, once an entry of this term is committed (rule 3).
+    /// Returns the last entry that any node may have committed, once an entry of this term is
+    /// committed (rule 3).
     #[inline]
     pub(super) fn possibly_committed(&self, common: &Common) -> Index {
         common.commit.max(self.vouched)
@@ -106,7 +113,8 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if a voter watches, or has forwarded a write that is neither committed nor vouched for. Reads never count.
+    /// Returns `true` if a voter watches, or has forwarded a write that is neither committed nor
+    /// vouched for. Reads never count.
     #[inline]
     fn has_voter_waiting_for_more(&self, common: &Common) -> bool {
         let covered = self.possibly_committed(common);
@@ -118,7 +126,8 @@ impl Leader {
 
     /// Returns `true` if vouching will hardly delay reads and resets, and will cause no refusal.
     fn is_vouching_cheap(&self, common: &Common) -> bool {
-        // Under steady writes, a majority would never hold all that was vouched for, and a damaged member would wait for ever.
+        // Under steady writes, a majority would never hold all that was vouched for, and a damaged
+        // member would wait for ever.
         if !self.has_headroom || !common.peers.damaged.is_empty() {
             return false;
         }
@@ -127,8 +136,11 @@ impl Leader {
         }
         let configuration = common.configuration();
         let mut quick_voters = 0;
-        for (peer, Follower { progress, .. }) in self.followers().filter(|(_, follower)| follower.linked) {
-            // Even as a learner, an older program would wait for a read index that the next leader lacks.
+        for (peer, Follower { progress, .. }) in
+            self.followers().filter(|(_, follower)| follower.linked)
+        {
+            // Even as a learner, an older program would wait for a read index that the next leader
+            // lacks.
             if !has_stored(common.peers.versions.get(peer)) {
                 return false;
             }
@@ -140,7 +152,8 @@ impl Leader {
         quick_voters + 1 == configuration.len()
     }
 
-    /// Lets each follower whose read is answered in this turn wait for its read index, which may not be committed here yet.
+    /// Lets each follower whose read is answered in this turn wait for its read index, which may
+    /// not be committed here yet.
     fn let_readers_wait(&mut self, common: &Common) {
         for answer in &common.answers.reads {
             if let (Requester::Peer(peer, _), Some(index)) = answer
@@ -160,13 +173,16 @@ impl Leader {
             if !*linked || !is_waiting || progress.sent_stored >= *vouched {
                 continue;
             }
-            // The members may have changed since `vouched` was raised. A new voter and this leader are no majority for those entries.
+            // The members may have changed since `vouched` was raised. A new voter and this leader
+            // are no majority for those entries.
             let is_safe = may_vouch(common);
             mutate!(is_safe, RepeatsToNewVoter => true);
             if is_safe && may_receive_stored(common, peer, progress, *first_index) {
                 progress.sent_stored = *vouched;
-                common
-                    .send_leader_message(peer, LeaderMessage::Stored { term: common.term, index: *vouched });
+                common.send_leader_message(
+                    peer,
+                    LeaderMessage::Stored { term: common.term, index: *vouched },
+                );
             }
         }
     }
@@ -186,8 +202,14 @@ fn may_vouch(common: &Common) -> bool {
         && common.is_voter()
 }
 
-/// Checks the part of rule 1 that concerns the receiver. `first_index` is the first entry of this term.
-fn may_receive_stored(common: &Common, peer: &NodeId, progress: &Progress, first_index: Index) -> bool {
+/// Checks the part of rule 1 that concerns the receiver. `first_index` is the first entry of this
+/// term.
+fn may_receive_stored(
+    common: &Common,
+    peer: &NodeId,
+    progress: &Progress,
+    first_index: Index,
+) -> bool {
     let is_voter = common.configuration().is_admitted_voter(peer, progress.incarnation);
     mutate!(is_voter, VouchesToNonVoter => true);
     let has_entry_of_term = progress.matched >= first_index;
@@ -201,13 +223,14 @@ fn may_receive_stored(common: &Common, peer: &NodeId, progress: &Progress, first
 impl Progress {
     /// Returns `true` if this follower is likely to acknowledge new entries within two round trips.
     fn stores_soon(&self, common: &Common) -> bool {
-        let keeps_up =
-            matches!(self.replication, Replication::Stream { bytes, .. } if is_window_open(common, bytes));
-        // Without a disk, an append takes what a heartbeat takes. Timing both would only measure the noise of a short round trip.
+        let keeps_up = matches!(self.replication, Replication::Stream { bytes, .. } if is_window_open(common, bytes));
+        // Without a disk, an append takes what a heartbeat takes. Timing both would only measure
+        // the noise of a short round trip.
         keeps_up && (common.storage() == StorageKind::Memory || self.quickness.is_quick(common.now))
     }
 
-    /// Counts as sent what the follower has committed by itself, so that no commit message follows for it.
+    /// Counts as sent what the follower has committed by itself, so that no commit message follows
+    /// for it.
     #[inline(always)]
     pub(super) fn note_shared_commit(&mut self, commit: Index) {
         self.sent_commit = self.sent_commit.max(self.sent_stored.min(self.matched).min(commit));
@@ -215,8 +238,9 @@ impl Progress {
 }
 
 impl Raft {
-    /// Tells a leader whether its limits have room for a further write before any entry is applied. A follower's next write can arrive
-    /// before the leader has applied the one that was answered, and must not be refused for that.
+    /// Tells a leader whether its limits have room for a further write before any entry is applied.
+    /// A follower's next write can arrive before the leader has applied the one that was answered,
+    /// and must not be refused for that.
     #[inline]
     pub(crate) fn set_headroom(&mut self, has_headroom: bool) {
         if let Role::Leader(leader) = &mut self.role {

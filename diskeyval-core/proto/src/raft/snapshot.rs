@@ -1,12 +1,13 @@
-//! The consensus part of snapshots: how far the log can be compacted, which followers need a snapshot, and
-//! how a snapshot replaces a log.
+//! The consensus part of snapshots: how far the log can be compacted, which followers need a
+//! snapshot, and how a snapshot replaces a log.
 //!
-//! The state and its bytes belong to the engine. Here a snapshot is a position in the log, with the genesis
-//! and the members at that position.
+//! The state and its bytes belong to the engine. Here a snapshot is a position in the log, with the
+//! genesis and the members at that position.
 //!
-//! 1. The log is compacted only as far as it is applied. Without a disk, a snapshot must contain those entries.
-//! 2. A snapshot replaces the log only if the log does not contain its last entry. So neither commit index
-//!    nor state ever goes back.
+//! 1. The log is compacted only as far as it is applied. Without a disk, a snapshot must contain
+//!    those entries.
+//! 2. A snapshot replaces the log only if the log does not contain its last entry. So neither
+//!    commit index nor state ever goes back.
 
 use super::{Progress, Raft, Replication, Role, Transition};
 use crate::kv::Checkpoint;
@@ -76,9 +77,11 @@ impl Raft {
         self.common.compact_log(up_to);
     }
 
-    /// Returns the followers that need a snapshot, and the last entry of the one that is being sent (zero:
-    /// none yet).
-    pub(crate) fn followers_needing_snapshot(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
+    /// Returns the followers that need a snapshot, and the last entry of the one that is being sent
+    /// (zero: none yet).
+    pub(crate) fn followers_needing_snapshot(
+        &self,
+    ) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
         let leader = match &self.role {
             Role::Leader(leader) => Some(leader),
             Role::Follower | Role::Candidate(_) => None,
@@ -92,8 +95,8 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.followers_needing_snapshot().next().is_some())
     }
 
-    /// Returns the followers in a snapshot transfer, and the learners that receive the log up to their
-    /// admission.
+    /// Returns the followers in a snapshot transfer, and the learners that receive the log up to
+    /// their admission.
     pub(crate) fn snapshot_transfers(&self) -> impl Iterator<Item = (&NodeId, ReceiverProgress)> {
         let configuration = self.configuration();
         let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
@@ -105,7 +108,11 @@ impl Raft {
             let received = progress.received.map_or(0, |(_, bytes)| bytes);
             (
                 id,
-                ReceiverProgress { matched: progress.matched, received, reports: progress.receiving_reports },
+                ReceiverProgress {
+                    matched: progress.matched,
+                    received,
+                    reports: progress.receiving_reports,
+                },
             )
         })
     }
@@ -115,7 +122,8 @@ impl Raft {
         self.followers_needing_snapshot().any(|(lagging, ..)| lagging == peer)
     }
 
-    /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
+    /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of
+    /// no use.
     pub(crate) fn set_snapshot_in_transfer(&mut self, peer: &NodeId, last: EntryId) {
         if let Role::Leader(leader) = &mut self.role {
             leader.set_snapshot_in_transfer(peer, last);
@@ -133,7 +141,9 @@ impl Raft {
     }
 
     /// Returns the received messages about snapshots, in order.
-    pub(crate) fn take_snapshot_messages(&mut self) -> impl Iterator<Item = SnapshotMessage> + use<> {
+    pub(crate) fn take_snapshot_messages(
+        &mut self,
+    ) -> impl Iterator<Item = SnapshotMessage> + use<> {
         core::mem::take(&mut self.common.outbox.snapshots).into_iter()
     }
 
@@ -142,13 +152,21 @@ impl Raft {
     }
 
     /// Reports how much of the leader's snapshot this node has.
-    pub(crate) fn acknowledge_chunk(&mut self, to: &NodeId, transfer_id: u64, last: EntryId, offset: u64) {
+    pub(crate) fn acknowledge_chunk(
+        &mut self,
+        to: &NodeId,
+        transfer_id: u64,
+        last: EntryId,
+        offset: u64,
+    ) {
         let term = self.common.term;
-        self.common.send_durable_message(to, DurableMessage::Received { term, transfer_id, last, offset });
+        self.common
+            .send_durable_message(to, DurableMessage::Received { term, transfer_id, last, offset });
     }
 
-    /// Acknowledges and commits the log up to the last entry of a leader's snapshot, if the snapshot contains
-    /// nothing new. Returns `true` in that case, and the snapshot need not be installed.
+    /// Acknowledges and commits the log up to the last entry of a leader's snapshot, if the
+    /// snapshot contains nothing new. Returns `true` in that case, and the snapshot need not be
+    /// installed.
     pub(crate) fn skip_snapshot_if_held(&mut self, last: EntryId) -> bool {
         let common = &mut self.common;
         let has_all = last.index <= common.commit || common.log.holds(last);
@@ -158,7 +176,10 @@ impl Raft {
         }
         common.set_pending_ack(last.index);
         common.raise_commit(last.index);
-        debug_assert!(common.commit >= last.index, "a skipped snapshot holds only committed entries");
+        debug_assert!(
+            common.commit >= last.index,
+            "a skipped snapshot holds only committed entries"
+        );
         true
     }
 
@@ -166,7 +187,8 @@ impl Raft {
     pub(crate) fn install(&mut self, base: Base, checkpoint: Option<Checkpoint>) {
         self.common.metrics.snapshots_installed += 1;
         self.common.install(base);
-        // The candidate has requested votes for another log, and may be no voter in the new configuration.
+        // The candidate has requested votes for another log, and may be no voter in the new
+        // configuration.
         let is_candidate = matches!(self.role, Role::Candidate(_));
         mutate!(is_candidate, CandidateOutlivesSnapshot => false);
         if is_candidate {

@@ -9,19 +9,22 @@ use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{EntryId, Incarnation, NodeId};
 
 impl Leader {
-    /// Returns the linked followers that need a snapshot, and the last entry of the one that is being sent
-    /// (zero: none yet).
+    /// Returns the linked followers that need a snapshot, and the last entry of the one that is
+    /// being sent (zero: none yet).
     #[inline]
-    pub(super) fn followers_needing_snapshot(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
-        self.followers.iter().filter(|(_, follower)| follower.linked).filter_map(|(id, follower)| {
-            match follower.progress.replication {
+    pub(super) fn followers_needing_snapshot(
+        &self,
+    ) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
+        self.followers.iter().filter(|(_, follower)| follower.linked).filter_map(
+            |(id, follower)| match follower.progress.replication {
                 Replication::Snapshot { last } => Some((id, follower.progress.incarnation, last)),
                 Replication::Probe { .. } | Replication::Stream { .. } => None,
-            }
-        })
+            },
+        )
     }
 
-    /// Sets the snapshot that is being sent to a follower. Zero means none: the transfer has to begin again.
+    /// Sets the snapshot that is being sent to a follower. Zero means none: the transfer has to
+    /// begin again.
     pub(super) fn set_snapshot_in_transfer(&mut self, peer: &NodeId, entry: EntryId) {
         if let Some(Replication::Snapshot { last }) =
             self.followers.get_mut(peer).map(|follower| &mut follower.progress.replication)
@@ -30,7 +33,8 @@ impl Leader {
         }
     }
 
-    /// Records that a follower has `offset` bytes of the snapshot `last`, and passes that on to the engine.
+    /// Records that a follower has `offset` bytes of the snapshot `last`, and passes that on to the
+    /// engine.
     pub(super) fn on_snapshot_progress(
         &mut self,
         common: &mut Common,

@@ -1,7 +1,8 @@
 //! Comparison of the members' states by their hashes, at regular log indexes.
 //!
-//! The leader chooses an index, every follower reports its hash at that index, and the leader sends the
-//! result to all. A node that differs from an agreeing majority halts. If no majority agrees, all halt.
+//! The leader chooses an index, every follower reports its hash at that index, and the leader sends
+//! the result to all. A node that differs from an agreeing majority halts. If no majority agrees,
+//! all halt.
 
 use alloc::collections::VecDeque;
 
@@ -41,7 +42,9 @@ impl Checkpoints {
     pub(super) fn check(&self, verdict: HashVerdict) -> Option<Fault> {
         match (verdict.agreed, self.at(verdict.at)) {
             (None, _) => Some(Fault::NoAgreement { at: verdict.at }),
-            (Some(agreed), Some(own)) if own.hash != agreed => Some(Fault::Diverged { at: verdict.at }),
+            (Some(agreed), Some(own)) if own.hash != agreed => {
+                Some(Fault::Diverged { at: verdict.at })
+            }
             (Some(_), _) => None,
         }
     }
@@ -66,7 +69,8 @@ impl Comparison {
         self.open.as_ref().map_or(Index(0), |(at, _)| *at)
     }
 
-    /// Starts the next comparison if the last one is complete or too old. Called at every heartbeat.
+    /// Starts the next comparison if the last one is complete or too old. Called at every
+    /// heartbeat.
     pub(super) fn on_heartbeat(&mut self, own: Option<Checkpoint>, id: &NodeId) {
         self.age += 1;
         if self.open.is_some() && self.age <= MAX_HEARTBEATS {
@@ -79,8 +83,8 @@ impl Comparison {
             .map(|own| (own.at, SmallMap::from_iter([(id.clone(), own.hash)])));
     }
 
-    /// Handles the report of an admitted member. `voters` is the number of voters. Returns the result if
-    /// there is one.
+    /// Handles the report of an admitted member. `voters` is the number of voters. Returns the
+    /// result if there is one.
     pub(super) fn report(
         &mut self,
         from: &NodeId,
@@ -96,8 +100,8 @@ impl Comparison {
         }
         let agreed = tally.iter().find(|(_, count)| **count > voters / 2).map(|(hash, _)| *hash);
         let differing = tally.len() > 1;
-        // With an agreeing majority, the result need not wait for the other reports, since each node
-        // compares for itself.
+        // With an agreeing majority, the result need not wait for the other reports, since each
+        // node compares for itself.
         if agreed.is_none() && !(reports.len() == voters && differing) {
             return None;
         }
@@ -109,7 +113,8 @@ impl Comparison {
 }
 
 impl Leader {
-    /// Records the state hash that a voter reports. If the comparison shows that this node's state has diverged, this node halts.
+    /// Records the state hash that a voter reports. If the comparison shows that this node's state
+    /// has diverged, this node halts.
     pub(super) fn record_state_hash(
         &mut self,
         common: &mut Common,
@@ -170,7 +175,10 @@ mod tests {
         let mut comparison = opened();
         comparison.report(&id("b"), Index(1024), 8, 3);
         let verdict = comparison.report(&id("c"), Index(1024), 9, 3).expect("all have reported");
-        assert_eq!(Checkpoints::default().check(verdict), Some(Fault::NoAgreement { at: Index(1024) }));
+        assert_eq!(
+            Checkpoints::default().check(verdict),
+            Some(Fault::NoAgreement { at: Index(1024) })
+        );
     }
 
     #[test]

@@ -62,29 +62,34 @@ impl Raft {
     pub(crate) fn held_by_all(&self) -> Option<Index> {
         let Role::Leader(leader) = &self.role else { return None };
         let Configuration::Seats(_, members) = self.configuration() else { return None };
-        let others = members.members().filter(|seat| seat.id != self.common.id && seat.bound.is_some());
-        let held = others.map(|seat| leader.progress(&seat.id).map_or(Index(0), |progress| progress.matched));
+        let others =
+            members.members().filter(|seat| seat.id != self.common.id && seat.bound.is_some());
+        let held = others
+            .map(|seat| leader.progress(&seat.id).map_or(Index(0), |progress| progress.matched));
         Some(held.fold(self.common.commit.min(leader.own_matched), Index::min))
     }
 
-    /// Returns the members that have not caught up, if this node leads. Each has the number of committed
-    /// entries that it lacks, unless it has not answered this leader.
+    /// Returns the members that have not caught up, if this node leads. Each has the number of
+    /// committed entries that it lacks, unless it has not answered this leader.
     pub(crate) fn lags(&self) -> Option<Vec<(NodeId, Option<u64>)>> {
         let Role::Leader(leader) = &self.role else { return None };
         let Configuration::Seats(_, members) = self.configuration() else { return None };
         let others = members.members().filter(|seat| seat.id != self.common.id);
         let lags = others.filter_map(|seat| {
             let follower = leader.follower(&seat.id);
-            let matched = follower.filter(|follower| follower.linked || follower.progress.matched > Index(0));
-            let lag =
-                matched.map(|follower| self.common.commit.0.saturating_sub(follower.progress.matched.0));
-            let keeps_up = follower.is_some_and(|follower| follower.linked && leader.keeps_up(follower));
+            let matched =
+                follower.filter(|follower| follower.linked || follower.progress.matched > Index(0));
+            let lag = matched
+                .map(|follower| self.common.commit.0.saturating_sub(follower.progress.matched.0));
+            let keeps_up =
+                follower.is_some_and(|follower| follower.linked && leader.keeps_up(follower));
             (!keeps_up && lag != Some(0)).then(|| (seat.id.clone(), lag))
         });
         Some(lags.collect())
     }
 
-    /// Returns until when this node can answer reads by its lease, from the state at its commit index.
+    /// Returns until when this node can answer reads by its lease, from the state at its commit
+    /// index.
     pub(crate) fn lease_until(&self) -> Option<Instant> {
         let Role::Leader(leader) = &self.role else { return None };
         leader.lease_until(&self.common)

@@ -23,7 +23,8 @@ pub(crate) enum StepDown {
 }
 
 impl Common {
-    /// Returns when a leader gives up on its busy disk. The only voter never does: no other node could lead, and reads need no disk.
+    /// Returns when a leader gives up on its busy disk. The only voter never does: no other node
+    /// could lead, and reads need no disk.
     #[inline]
     pub(super) fn leader_gives_up_on_disk_at(&self) -> Option<Instant> {
         let stalls_at = self.disk_stalls_at()?;
@@ -62,11 +63,15 @@ impl fmt::Display for StepDown {
         write!(f, "{STEPS_DOWN}, since ")?;
         match *self {
             StepDown::QuorumLost(time) => {
-                write!(f, "it has had no contact with a majority of the voters for {} ms", millis(time))
+                write!(
+                    f,
+                    "it has had no contact with a majority of the voters for {} ms",
+                    millis(time)
+                )
             }
-            StepDown::Stuck => {
-                f.write_str("the other voters answer, but store none of its entries: check their disks")
-            }
+            StepDown::Stuck => f.write_str(
+                "the other voters answer, but store none of its entries: check their disks",
+            ),
             StepDown::DiskStalled(time) => {
                 write!(f, "its disk has finished nothing for {} ms: check the disk", millis(time))
             }

@@ -19,8 +19,9 @@ fn leader() -> Raft {
 }
 
 fn leader_within(limits: Limits) -> Raft {
-    let config =
-        Config::new("a").and_then(|c| c.peer("b", "localhost", 1)).and_then(|c| c.peer("c", "localhost", 2));
+    let config = Config::new("a")
+        .and_then(|c| c.peer("b", "localhost", 1))
+        .and_then(|c| c.peer("c", "localhost", 2));
     let config = config.map(|config| Config { limits, ..config });
     let settings = config.and_then(|config| config.validate()).expect("a good configuration");
     let mut raft = Raft::new(&settings, Incarnation(1), Prng::new(Seed::from_u64(1)));
@@ -68,14 +69,17 @@ fn a_leader_steps_down_on_an_append_of_a_higher_term() {
         prev: raft.log().last(),
         commit: Index(1),
     };
-    let received =
-        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
+    let received = raft
+        .receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
     assert_eq!(received, Ok(()));
-    assert_eq!((raft.role(), raft.leader(), raft.term()), (RaftRole::Follower, Some(&id("b")), Term(2)));
+    assert_eq!(
+        (raft.role(), raft.leader(), raft.term()),
+        (RaftRole::Follower, Some(&id("b")), Term(2))
+    );
 }
 
-/// Any node certificate is enough for such a claim. A leader cannot have missed that its members were
-/// replaced.
+/// Any node certificate is enough for such a claim. A leader cannot have missed that its members
+/// were replaced.
 #[test]
 fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
     let mut raft = leader();
@@ -91,8 +95,14 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
         raft.tick();
         settle(&mut raft);
     }
-    let heartbeat =
-        Heartbeat { term, configuration, commit: Index(9), round: 1, compare_at: Index(0), verdict: None };
+    let heartbeat = Heartbeat {
+        term,
+        configuration,
+        commit: Index(9),
+        round: 1,
+        compare_at: Index(0),
+        verdict: None,
+    };
     let append = Append { term, log, configuration, prev: raft.log().last(), commit: Index(1) };
     let request = VoteRequest { term, pre: false, last, handed_over: true, configuration };
     for message in [
@@ -105,8 +115,8 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
     }
 }
 
-/// A batch larger than the send buffer of a link would get a lagging follower disconnected for not reading,
-/// again and again.
+/// A batch larger than the send buffer of a link would get a lagging follower disconnected for not
+/// reading, again and again.
 #[test]
 fn no_append_is_larger_than_the_window() {
     let window = 2048;
@@ -123,7 +133,9 @@ fn no_append_is_larger_than_the_window() {
     let mut appends = 0;
     while raft.settle() {}
     while let Some((to, message)) = raft.next_outgoing() {
-        if let (Outgoing::LeaderMessage(LeaderMessage::Append(_), _), true) = (&message, to == id("c")) {
+        if let (Outgoing::LeaderMessage(LeaderMessage::Append(_), _), true) =
+            (&message, to == id("c"))
+        {
             assert!(raft.entries_of(&message).map(|entry| entry.len()).sum::<usize>() <= window);
             appends += 1;
         }
@@ -131,8 +143,8 @@ fn no_append_is_larger_than_the_window() {
     assert_eq!(appends, 1, "one probe");
 }
 
-/// A slow link, on which a window takes longer than an election timeout. The follower receives everything
-/// in order and answers at once.
+/// A slow link, on which a window takes longer than an election timeout. The follower receives
+/// everything in order and answers at once.
 #[test]
 fn nothing_is_sent_twice_on_a_slow_link() {
     let mut raft = leader();
@@ -146,11 +158,14 @@ fn nothing_is_sent_twice_on_a_slow_link() {
     }
     let log = raft.log().bytes();
     let (mut link, mut room, mut carried) = (alloc::collections::VecDeque::new(), 0, 0);
-    while raft.progress(&id("b")).is_some_and(|progress| progress.matched < raft.log().last().index) {
+    while raft.progress(&id("b")).is_some_and(|progress| progress.matched < raft.log().last().index)
+    {
         raft.wake(raft.common.now + Duration::from_millis(10));
         raft.tick();
         while raft.settle() {}
-        link.extend(raft.take_outgoing().filter(|(to, _)| *to == id("b")).map(|(_, message)| message));
+        link.extend(
+            raft.take_outgoing().filter(|(to, _)| *to == id("b")).map(|(_, message)| message),
+        );
         // 100 Mbit/s.
         room += 125_000;
         while let Some(outgoing @ Outgoing::LeaderMessage(message, entries)) = link.front() {
@@ -164,9 +179,11 @@ fn nothing_is_sent_twice_on_a_slow_link() {
                     let matched = Index(append.prev.index.0 + *entries as u64);
                     Some(DurableMessage::Appended { term: Term(1), matched })
                 }
-                LeaderMessage::Heartbeat(heartbeat) => {
-                    Some(DurableMessage::Confirmed { term: Term(1), round: heartbeat.round, compared: None })
-                }
+                LeaderMessage::Heartbeat(heartbeat) => Some(DurableMessage::Confirmed {
+                    term: Term(1),
+                    round: heartbeat.round,
+                    compared: None,
+                }),
                 _ => None,
             };
             link.pop_front();
@@ -193,7 +210,9 @@ fn no_append_exceeds_the_number_of_entries_of_a_frame() {
     raft.link_up(&id("c"), Incarnation(3));
     while raft.settle() {}
     let sent = raft.take_outgoing().filter_map(|(to, message)| match message {
-        Outgoing::LeaderMessage(LeaderMessage::Append(_), entries) if to == id("c") => Some(entries),
+        Outgoing::LeaderMessage(LeaderMessage::Append(_), entries) if to == id("c") => {
+            Some(entries)
+        }
         _ => None,
     });
     // The batch includes the genesis, which counts as 32 entries.
@@ -207,7 +226,11 @@ fn acknowledgements_of_other_terms_and_beyond_the_log_count_for_nothing() {
     settle(&mut raft);
     let commit = raft.commit();
     deliver(&mut raft, "b", DurableMessage::Appended { term: Term(0), matched: index });
-    deliver(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: Index(index.0 + 1) });
+    deliver(
+        &mut raft,
+        "c",
+        DurableMessage::Appended { term: Term(1), matched: Index(index.0 + 1) },
+    );
     settle(&mut raft);
     assert_eq!(raft.commit(), commit);
     deliver(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: index });
@@ -232,8 +255,11 @@ fn an_append_that_no_honest_leader_sends_is_refused_and_changes_nothing() {
     let log = leader().log().genesis().map(|genesis| genesis.cluster).expect("it has founded");
     let after = leader().log().last();
     let genesis = |cluster| {
-        let members =
-            Membership::of(alloc::vec![Seat { id: id("b"), bound: Some(Incarnation(2)), address: None }]);
+        let members = Membership::of(alloc::vec![Seat {
+            id: id("b"),
+            bound: Some(Incarnation(2)),
+            address: None
+        }]);
         Payload::Genesis(Genesis { cluster, storage: StorageKind::Memory, members })
     };
     let cases = [
@@ -278,8 +304,8 @@ fn a_second_leader_of_the_same_term_is_refused() {
         prev: EntryId::default(),
         commit: Index(0),
     };
-    let received =
-        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
+    let received = raft
+        .receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
     assert!(received.is_err());
     assert!(raft.is_leader());
 }
@@ -292,7 +318,8 @@ fn a_faulty_leader_fills_at_most_twice_the_log_limit_of_a_follower() {
     let mut raft = leader_within(limits);
     let log = raft.log().genesis().map(|genesis| genesis.cluster).expect("it has founded");
     let write = |seq| {
-        let command = crate::types::Command::Set { key: "k".into(), value: alloc::vec![7; 900].into() };
+        let command =
+            crate::types::Command::Set { key: "k".into(), value: alloc::vec![7; 900].into() };
         let session = 1;
         Entry::new(
             Term(2),
@@ -328,15 +355,22 @@ fn extreme_terms_and_indexes_are_refused_without_overflow() {
         done: false,
         bytes,
     };
-    let received =
-        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Snapshot(chunk), alloc::vec![]));
+    let received = raft
+        .receive(&id("b"), Received::LeaderMessage(LeaderMessage::Snapshot(chunk), alloc::vec![]));
     assert_eq!(received, Err(CloseReason::Malformed));
     for term in [u64::MAX, MAX_TERM_LEAP + 2] {
         let message = DurableMessage::VoteReply { term: Term(term), pre: false, granted: false };
-        assert_eq!(raft.receive(&id("b"), Received::DurableMessage(message)), Err(CloseReason::Malformed));
+        assert_eq!(
+            raft.receive(&id("b"), Received::DurableMessage(message)),
+            Err(CloseReason::Malformed)
+        );
     }
     let hint = EntryId::new(u64::MAX, u64::MAX);
-    deliver(&mut raft, "c", DurableMessage::Conflict { term: Term(1), probed: Index(u64::MAX), hint });
+    deliver(
+        &mut raft,
+        "c",
+        DurableMessage::Conflict { term: Term(1), probed: Index(u64::MAX), hint },
+    );
     deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(u64::MAX) });
     settle(&mut raft);
     assert!(raft.is_leader());
@@ -356,7 +390,10 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert!(raft.commit() < index);
-    assert!(raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")), "the status says so");
+    assert!(
+        raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")),
+        "the status says so"
+    );
 
     // That process may have been a clone. The next one has to have the same entries.
     for has_entries in [false, true] {
@@ -377,14 +414,14 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
 #[test]
 fn the_number_of_waiting_read_requests_is_limited() {
     let mut raft = leader();
-    let refused =
-        (0..1 << 20).find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
+    let refused = (0..1 << 20)
+        .find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
     // `MAX_REQUESTERS` reads are answered in one turn, and the same number waits for a round.
     assert_eq!(refused, Some(2 * read_index::MAX_REQUESTERS as u64));
 }
 
-/// The next process of a node counts its requests from one again, and would take an older read index for
-/// its own.
+/// The next process of a node counts its requests from one again, and would take an older read
+/// index for its own.
 #[test]
 fn requests_of_a_closed_link_are_not_answered_on_the_next() {
     let mut raft = leader();
@@ -415,7 +452,11 @@ fn a_round_must_be_confirmed_on_the_link_that_it_was_sent_on() {
     // The round was not sent on the new link yet.
     raft.link_down(&id("c"));
     raft.link_up(&id("c"), Incarnation(3));
-    deliver(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round: u64::MAX, compared: None });
+    deliver(
+        &mut raft,
+        "c",
+        DurableMessage::Confirmed { term: Term(1), round: u64::MAX, compared: None },
+    );
     assert_eq!(raft.take_reads().count(), 0);
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 0);
@@ -444,8 +485,8 @@ fn a_follower_that_differs_from_an_agreeing_majority_halts() {
     }
 }
 
-/// Entries after the last one of an append are neither acknowledged nor committed, even if the leader's
-/// commit index is higher.
+/// Entries after the last one of an append are neither acknowledged nor committed, even if the
+/// leader's commit index is higher.
 #[test]
 fn only_entries_that_an_append_confirms_are_acknowledged_and_committed() {
     let mut raft = leader();
@@ -454,7 +495,8 @@ fn only_entries_that_an_append_confirms_are_acknowledged_and_committed() {
         (0..3).map(|_| raft.propose(Payload::Noop).expect("it leads")).collect();
     settle(&mut raft);
     let known = raft.commit();
-    // Another leader knows the first of the three, and has committed its own entries in place of the others.
+    // Another leader knows the first of the three, and has committed its own entries in place of
+    // the others.
     let append = Append {
         term: Term(2),
         log,
@@ -473,8 +515,8 @@ fn only_entries_that_an_append_confirms_are_acknowledged_and_committed() {
     assert_eq!(told, Some(tail[0]));
 }
 
-/// Followers with full disks answer but store no writes. Without the leader, they can continue with a log
-/// that ends before these writes.
+/// Followers with full disks answer but store no writes. Without the leader, they can continue with
+/// a log that ends before these writes.
 #[test]
 fn a_leader_that_cannot_replicate_steps_down_and_delays_its_elections() {
     for others in [&["b", "c"][..], &["b"]] {

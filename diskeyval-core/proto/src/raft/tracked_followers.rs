@@ -1,7 +1,8 @@
 //! The leader's records of its followers, as links open and close.
 //!
-//! A *link* is the connection to a peer, and an *incarnation* is the id of the peer's stored data. A record
-//! outlasts its link, but not its incarnation. If n2 has acknowledged entry 50, and connects again:
+//! A *link* is the connection to a peer, and an *incarnation* is the id of the peer's stored data.
+//! A record outlasts its link, but not its incarnation. If n2 has acknowledged entry 50, and
+//! connects again:
 //!
 //! - with the same incarnation, replication continues after entry 50;
 //! - with a new one, its data is gone, and its record starts at zero.
@@ -29,11 +30,12 @@ impl Leader {
 
     /// Starts replication to a peer.
     ///
-    /// The first probe is at this term's first entry, since the peer probably holds everything before it. If the
-    /// cluster may have observers (non-members that follow the log), the peer may hold more, and the first probe is
-    /// at the last entry.
+    /// The first probe is at this term's first entry, since the peer probably holds everything
+    /// before it. If the cluster may have observers (non-members that follow the log), the peer may
+    /// hold more, and the first probe is at the last entry.
     ///
-    /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot read this log.
+    /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot
+    /// read this log.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
         self.seats_checked_for = None;
         if self.vouched > common.commit && is(Mutant::RelinkForgetsVouched) {
@@ -42,11 +44,13 @@ impl Leader {
         let configuration = common.configuration();
         let previous = self.remove_follower(peer);
         let has_lost_entries = self.lost_entries.contains(peer, incarnation);
-        if !configuration.has_member(peer) || has_lost_entries || !common.peer_understands_log(peer) {
+        if !configuration.has_member(peer) || has_lost_entries || !common.peer_understands_log(peer)
+        {
             return;
         }
         let mut matched = Index(0);
-        // A new link alone does not show that the peer still follows this leader, so it is no contact.
+        // A new link alone does not show that the peer still follows this leader, so it is no
+        // contact.
         let mut last_contact = None;
         if let Some(Follower { progress: previous, .. }) = previous {
             let is_same_incarnation = previous.incarnation == incarnation;
@@ -62,7 +66,8 @@ impl Leader {
         }
         let mut progress = Progress::new(incarnation, matched, self.first_index);
         progress.last_contact = last_contact;
-        // An observer gets committed entries from any member, so it may already hold most of this term.
+        // An observer gets committed entries from any member, so it may already hold most of this
+        // term.
         let may_have_observed = common.settings.may_have_observers;
         mutate!(may_have_observed, ObserverGetsLogAgain => false);
         if may_have_observed {
@@ -99,8 +104,8 @@ impl Leader {
         self.followers.remove(peer)
     }
 
-    /// Returns `true` if the old incarnation of a member has been silent for an election timeout. Until then,
-    /// it may still be running, and the new incarnation is not admitted.
+    /// Returns `true` if the old incarnation of a member has been silent for an election timeout.
+    /// Until then, it may still be running, and the new incarnation is not admitted.
     pub(super) fn is_old_incarnation_silent(&self, common: &Common, id: &NodeId) -> bool {
         let last_contact = self.old_incarnation_contact.get(id).copied().unwrap_or(self.elected_at);
         common.now.since(last_contact) >= common.settings.election_timeout
@@ -121,7 +126,8 @@ impl Leader {
         self.followers.iter()
     }
 
-    /// Returns id, incarnation and a value of each follower, linked or not, as `quorum::reached` takes them.
+    /// Returns id, incarnation and a value of each follower, linked or not, as `quorum::reached`
+    /// takes them.
     #[inline]
     pub(super) fn map_followers<'l, T>(
         &'l self,

@@ -1,14 +1,15 @@
-//! Leadership transfer: because the leader stops, on request, because another member is preferred, or
-//! because the leader has a full disk (`room.rs`) or is slow (`engine/peers/slow_leaders.rs`).
+//! Leadership transfer: because the leader stops, on request, because another member is preferred,
+//! or because the leader has a full disk (`room.rs`) or is slow (`engine/peers/slow_leaders.rs`).
 //!
-//! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the leader's, which
-//!    accepts no proposals meanwhile. It may write the time once.
-//! 2. After an election timeout the leader gives up and continues to lead. If `TimeoutNow` arrives later
-//!    than that, the receiver usually has no leader any more and ignores it (`follower::check_leader_message`). Otherwise
-//!    it starts an ordinary election, which only a complete log can win.
-//! 3. A preferred leader never replaces one that has just been elected: the transfer waits until the
-//!    leader, and its links to preferred members, have been stable for ten election timeouts, and ten more
-//!    for each failed attempt.
+//! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the
+//!    leader's, which accepts no proposals meanwhile. It may write the time once.
+//! 2. After an election timeout the leader gives up and continues to lead. If `TimeoutNow` arrives
+//!    later than that, the receiver usually has no leader any more and ignores it
+//!    (`follower::check_leader_message`). Otherwise it starts an ordinary election, which only a
+//!    complete log can win.
+//! 3. A preferred leader never replaces one that has just been elected: the transfer waits until
+//!    the leader, and its links to preferred members, have been stable for ten election timeouts,
+//!    and ten more for each failed attempt.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -62,8 +63,8 @@ pub(crate) enum TransferError {
     Told(NodeId),
 }
 
-/// The leader priorities that a node knows. They are kept across terms, since a failed attempt may end a
-/// term.
+/// The leader priorities that a node knows. They are kept across terms, since a failed attempt may
+/// end a term.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Preference {
     /// This node's own priority.
@@ -126,8 +127,8 @@ impl Leader {
         self.transfer.as_ref().is_some_and(|transfer| transfer.has_sent_timeout_now)
     }
 
-    /// Transfers leadership to the most up-to-date linked voter, in place of any other transfer. Returns
-    /// `true` if there is one.
+    /// Transfers leadership to the most up-to-date linked voter, in place of any other transfer.
+    /// Returns `true` if there is one.
     pub(super) fn hand_over(&mut self, common: &mut Common) -> bool {
         self.fail_transfer(common, |_| TransferError::NotLeader);
         let Some(to) = self.most_up_to_date(common) else { return false };
@@ -135,8 +136,8 @@ impl Leader {
         true
     }
 
-    /// Transfers leadership to a member, or to the most up-to-date one. There is no answer on success: the
-    /// requester sees the new leader.
+    /// Transfers leadership to a member, or to the most up-to-date one. There is no answer on
+    /// success: the requester sees the new leader.
     pub(super) fn transfer_leadership_to(
         &mut self,
         common: &mut Common,
@@ -177,24 +178,36 @@ impl Leader {
         }
         match self.follower(to).filter(|follower| follower.linked) {
             None => Err(TransferError::Unlinked(to.clone())),
-            Some(follower) if !configuration.is_admitted_voter(to, follower.progress.incarnation) => {
+            Some(follower)
+                if !configuration.is_admitted_voter(to, follower.progress.incarnation) =>
+            {
                 Err(TransferError::Seatless(to.clone()))
             }
             Some(_) => Ok(()),
         }
     }
 
-    /// Returns the linked voter with the longest matching log. Members that were slow leaders come last.
+    /// Returns the linked voter with the longest matching log. Members that were slow leaders come
+    /// last.
     pub(super) fn most_up_to_date(&self, common: &Common) -> Option<NodeId> {
         self.voters(common.configuration())
             .filter(|(id, _)| self.follower(id).is_some_and(|follower| follower.linked))
             .max_by_key(|(id, progress)| {
-                (!common.preference.is_passed_over(id, common.now), progress.matched, progress.last_contact)
+                (
+                    !common.preference.is_passed_over(id, common.now),
+                    progress.matched,
+                    progress.last_contact,
+                )
             })
             .map(|(id, _)| id.clone())
     }
 
-    pub(super) fn begin_transfer(&mut self, common: &mut Common, to: NodeId, requesters: Vec<Requester>) {
+    pub(super) fn begin_transfer(
+        &mut self,
+        common: &mut Common,
+        to: NodeId,
+        requesters: Vec<Requester>,
+    ) {
         debug_assert!(self.transfer.is_none(), "one leadership transfer at a time");
         debug_assert!(self.followers.contains_key(&to), "the successor is a follower");
         common.metrics.transfers_started += 1;
@@ -219,10 +232,15 @@ impl Leader {
         }
     }
 
-    /// Ends the transfer and notifies the requesters. If `TimeoutNow` was sent, the member may still become
-    /// leader.
-    pub(super) fn fail_transfer(&mut self, common: &mut Common, error: fn(NodeId) -> TransferError) {
-        let Some(Transfer { to, has_sent_timeout_now, requesters, .. }) = self.transfer.take() else {
+    /// Ends the transfer and notifies the requesters. If `TimeoutNow` was sent, the member may
+    /// still become leader.
+    pub(super) fn fail_transfer(
+        &mut self,
+        common: &mut Common,
+        error: fn(NodeId) -> TransferError,
+    ) {
+        let Some(Transfer { to, has_sent_timeout_now, requesters, .. }) = self.transfer.take()
+        else {
             return;
         };
         self.stable_since = common.now;
@@ -260,10 +278,13 @@ impl Leader {
         }
         let preferred = self
             .voters(common.configuration())
-            .filter(|(id, _)| common.preference.is_above_own(id) && !common.peers.full.contains(*id))
+            .filter(|(id, _)| {
+                common.preference.is_above_own(id) && !common.peers.full.contains(*id)
+            })
             .filter(|(id, _)| !common.preference.is_passed_over(id, common.now))
             .filter(|(id, _)| {
-                self.follower(id).is_some_and(|follower| follower.linked && self.has_caught_up(follower))
+                self.follower(id)
+                    .is_some_and(|follower| follower.linked && self.has_caught_up(follower))
             })
             .max_by_key(|(id, progress)| (common.preference.priorities.get(*id), progress.matched))
             .map(|(id, _)| id.clone());
@@ -294,9 +315,14 @@ impl Raft {
             return;
         }
         let common = &mut self.common;
-        let candidates = leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
+        let candidates =
+            leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
         let best = candidates.max_by_key(|(id, progress)| {
-            (!common.preference.is_passed_over(id, common.now), common.priority_of(id), progress.matched)
+            (
+                !common.preference.is_passed_over(id, common.now),
+                common.priority_of(id),
+                progress.matched,
+            )
         });
         if let Some(to) = best.map(|(id, _)| id.clone()) {
             leader.begin_transfer(common, to, Vec::new());

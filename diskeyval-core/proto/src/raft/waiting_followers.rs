@@ -1,12 +1,13 @@
-//! Which followers are *waiting* for the commit index. They get entries and the commit index sooner than others (`pacing.rs`,
-//! `commit_message.rs`).
+//! Which followers are *waiting* for the commit index. They get entries and the commit index sooner
+//! than others (`pacing.rs`, `commit_message.rs`).
 //!
 //! A follower is waiting in four cases:
 //!
 //! 1. The follower has forwarded a write, and has not yet been told that the write is committed.
-//! 2. A read of the follower is answered in this turn, or its read index was not committed when it was answered.
-//! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has not yet been told
-//!    that this entry is committed.
+//! 2. A read of the follower is answered in this turn, or its read index was not committed when it
+//!    was answered.
+//! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has
+//!    not yet been told that this entry is committed.
 //! 4. The application on the follower watches for changes.
 
 use crate::raft::common::Common;
@@ -14,7 +15,8 @@ use crate::raft::progress::Progress;
 use crate::raft::{Raft, Role};
 use crate::types::{Index, NodeId};
 
-/// Returns `true` if a follower is waiting for the commit index. `awaited_by_all` is the last entry of case 3.
+/// Returns `true` if a follower is waiting for the commit index. `awaited_by_all` is the last entry
+/// of case 3.
 #[inline(always)]
 pub(super) fn is_waiting_for_commit(
     common: &Common,
@@ -29,7 +31,8 @@ pub(super) fn is_waiting_for_commit(
 }
 
 impl Progress {
-    /// Lets this follower wait until it has been told of `commit`. That can take longer than the turn of case 2.
+    /// Lets this follower wait until it has been told of `commit`. That can take longer than the
+    /// turn of case 2.
     #[inline(always)]
     pub(super) fn keep_waiting_for(&mut self, commit: Index) {
         self.awaited = self.awaited.max(commit);

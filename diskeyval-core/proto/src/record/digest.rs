@@ -35,8 +35,8 @@ impl Hash {
         self.bytes(format!("{value:?}").as_bytes())
     }
 
-    /// Views, pages and backups count by their revision: they may be large. A status has no influence on
-    /// anything.
+    /// Views, pages and backups count by their revision: they may be large. A status has no
+    /// influence on anything.
     fn answer(self, answer: &Answer) -> Hash {
         match answer {
             Answer::Written(Ok(Outcome::Set { revision })) => self.number(*revision),
@@ -52,7 +52,9 @@ impl Hash {
                 self.number(result.revision).number(result.applied.into()).number(applied as u64)
             }
             Answer::Read(Ok(Some(found))) => self.number(found.revision).bytes(&found.value),
-            Answer::Read(Ok(None)) | Answer::View(_) | Answer::Scanned(_) | Answer::Status(_) => self,
+            Answer::Read(Ok(None)) | Answer::View(_) | Answer::Scanned(_) | Answer::Status(_) => {
+                self
+            }
             Answer::Viewed(Ok(view)) | Answer::Watched(Ok(Watched::Gap { view })) => {
                 self.number(view.revision()).number(view.len() as u64)
             }

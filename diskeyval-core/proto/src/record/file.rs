@@ -54,21 +54,24 @@ impl Format {
     fn check(self, start: &[u8; START]) -> Result<(), BadRecording> {
         let [magic @ .., low, high] = *start;
         let version = u16::from_le_bytes([low, high]);
-        let why = match [Format::Flight, Format::Full].into_iter().find(|format| format.magic() == magic) {
-            None => return Err(BadRecording::none()),
-            Some(Format::Flight) if self == Format::Full => {
-                "it is a flight recording, which has too little for a replay: use `diskeyval timeline`".into()
-            }
-            Some(Format::Full) if self == Format::Flight => {
-                "it is a full recording: use `diskeyval replay`".into()
-            }
-            Some(_) if version == self.version() => return Ok(()),
-            Some(_) => format!(
-                "it has version {version}, and this program reads version {}: use the program that has \
-                 written it",
-                self.version()
-            ),
-        };
+        let why =
+            match [Format::Flight, Format::Full].into_iter().find(|format| format.magic() == magic)
+            {
+                None => return Err(BadRecording::none()),
+                Some(Format::Flight) if self == Format::Full => "it is a flight recording, which \
+                                                                 has too little for a replay: use \
+                                                                 `diskeyval timeline`"
+                    .into(),
+                Some(Format::Full) if self == Format::Flight => {
+                    "it is a full recording: use `diskeyval replay`".into()
+                }
+                Some(_) if version == self.version() => return Ok(()),
+                Some(_) => format!(
+                    "it has version {version}, and this program reads version {}: use the program \
+                     that has written it",
+                    self.version()
+                ),
+            };
         Err(BadRecording { why })
     }
 }
@@ -81,7 +84,9 @@ pub struct BadRecording {
 
 impl BadRecording {
     fn none() -> BadRecording {
-        BadRecording::new("it is no recording: `ctl record FILE` and `node --record DIR` write recordings")
+        BadRecording::new(
+            "it is no recording: `ctl record FILE` and `node --record DIR` write recordings",
+        )
     }
 
     pub(super) fn new(why: impl Into<String>) -> BadRecording {
@@ -142,8 +147,11 @@ impl Unpacker {
             self.used = START;
         }
         let at = self.position();
-        let damaged = || BadRecording::new(format!("it is damaged from byte {at} on: use another copy"));
-        let Some((lengths, rest)) = self.unread[self.used..].split_first_chunk() else { return Ok(None) };
+        let damaged =
+            || BadRecording::new(format!("it is damaged from byte {at} on: use another copy"));
+        let Some((lengths, rest)) = self.unread[self.used..].split_first_chunk() else {
+            return Ok(None);
+        };
         let Some((checksum, rest)) = rest.split_first_chunk() else { return Ok(None) };
         let lengths = u64::from_le_bytes(*lengths);
         let [stored, plain] = [lengths & u64::from(u32::MAX), lengths >> 32]
@@ -164,7 +172,9 @@ impl Unpacker {
     pub(super) fn too_short(&self) -> BadRecording {
         match self.position() {
             0 => BadRecording::none(),
-            at => BadRecording::new(format!("the rest is missing from byte {at} on: use another copy")),
+            at => BadRecording::new(format!(
+                "the rest is missing from byte {at} on: use another copy"
+            )),
         }
     }
 

@@ -1,15 +1,16 @@
 //! The flight recorder: what a node did lately, without keys and values.
 //!
-//! It has two rings. The detail ring gets every message, request and disk operation, and covers seconds under
-//! full load. The history ring gets rare events: roles, votes, links, statuses, and slow operations. It
-//! covers about an hour.
+//! It has two rings. The detail ring gets every message, request and disk operation, and covers
+//! seconds under full load. The history ring gets rare events: roles, votes, links, statuses, and
+//! slow operations. It covers about an hour.
 //!
-//! A note names the other node of a message by one byte. After 256 nodes, a new one takes the number of the
-//! node that has been gone for longest, and the rings drop what is as old as the last message of that node.
+//! A note names the other node of a message by one byte. After 256 nodes, a new one takes the
+//! number of the node that has been gone for longest, and the rings drop what is as old as the last
+//! message of that node.
 //!
-//! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against
-//! it. XXH3 hides no salt from a reader who knows one key, and equal hashes would show which requests have
-//! that key.
+//! No note has a hash of keys or values either, not even a salted one: a reader could test guesses
+//! against it. XXH3 hides no salt from a reader who knows one key, and equal hashes would show
+//! which requests have that key.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -67,7 +68,8 @@ pub enum Alarm {
 impl fmt::Display for Alarm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
-            ["the node has halted", "the node has no leader", "a write took over a second"][*self as usize],
+            ["the node has halted", "the node has no leader", "a write took over a second"]
+                [*self as usize],
         )
     }
 }
@@ -120,18 +122,21 @@ struct Rings {
     now: Micros,
     detail: Ring,
     history: Ring,
-    /// For each index in `peers`: when a note has last named it, or a connection to that node has opened.
+    /// For each index in `peers`: when a note has last named it, or a connection to that node has
+    /// opened.
     peer_used_at: Vec<Micros>,
     disk: DiskTimer,
     /// Answers of this turn that are not noted yet.
     answered: Option<(RequestStart, Verdict, u32)>,
-    /// For each [`Timed`]: when a slow operation was last put into the history, and how long it took.
+    /// For each [`Timed`]: when a slow operation was last put into the history, and how long it
+    /// took.
     slowest: [(Micros, Micros); 2],
     alarm: Option<Alarm>,
 }
 
 impl FlightRecorder {
-    /// Creates the recorder of a node, or `None` if its limits allow none. `seed` is that of the engine.
+    /// Creates the recorder of a node, or `None` if its limits allow none. `seed` is that of the
+    /// engine.
     pub fn new(settings: &Settings, seed: &Seed, now: Instant) -> Option<FlightRecorder> {
         let limit = Some(settings.limits.flight_bytes).filter(|limit| *limit > 0)?;
         let (now, [id @ .., _, _, _, _, _, _, _, _]) =
@@ -172,8 +177,8 @@ impl FlightRecorder {
         })
     }
 
-    /// Returns when the next turn is due: after two heartbeat intervals, which a healthy node never waits. A
-    /// turn that comes much later shows that the process could not run.
+    /// Returns when the next turn is due: after two heartbeat intervals, which a healthy node never
+    /// waits. A turn that comes much later shows that the process could not run.
     pub fn deadline(&self) -> Instant {
         Instant::from_nanos((self.rings.now + 2 * self.run.heartbeat).saturating_mul(1000))
     }
@@ -188,7 +193,8 @@ impl FlightRecorder {
         self.busy += micros(span);
     }
 
-    /// Notes that the node has ended: with a fault, or because it was stopped. Only the first end counts.
+    /// Notes that the node has ended: with a fault, or because it was stopped. Only the first end
+    /// counts.
     pub fn ended(&mut self, fault: Option<String>) {
         if !core::mem::replace(&mut self.has_ended, true) {
             self.rings.alarm = fault.as_ref().map(|_| Alarm::Halted).or(self.rings.alarm);
@@ -241,8 +247,8 @@ impl FlightRecorder {
         u8::try_from(index).ok().map(Remote::Node)
     }
 
-    /// Gives a node the index of the peer that has been gone for longest. Returns `None` if all peers are
-    /// connected.
+    /// Gives a node the index of the peer that has been gone for longest. Returns `None` if all
+    /// peers are connected.
     #[cold]
     fn replace_oldest_peer(&mut self, node: &NodeId) -> Option<usize> {
         let mut is_connected = alloc::vec![false; self.peers.len()];
@@ -284,7 +290,9 @@ impl FlightRecorder {
             Event::DiskFull { node, is_full: false } => {
                 Note::Event(format!("learns that the disk of {node} has room"))
             }
-            Event::QuotaRaised { quota, .. } => Note::Event(format!("raises its quota to {quota} bytes")),
+            Event::QuotaRaised { quota, .. } => {
+                Note::Event(format!("raises its quota to {quota} bytes"))
+            }
             Event::BegunAnew { .. } => Note::Event("is reset".into()),
             Event::Resync { revision } => Note::Event(format!("goes on at revision {revision}")),
             Event::CertsRenewed => Note::Event("has new certificates".into()),
@@ -369,9 +377,9 @@ impl Recorder for FlightRecorder {
                     self.streams.open(*conn, remote);
                 }
             }
-            _ => self
-                .streams
-                .input(input, |remote, frame_head| rings.message(remote, Direction::In, &frame_head)),
+            _ => self.streams.input(input, |remote, frame_head| {
+                rings.message(remote, Direction::In, &frame_head)
+            }),
         }
     }
 
@@ -389,9 +397,9 @@ impl Recorder for FlightRecorder {
             Effect::Event(Event::Change(_)) => {}
             Effect::Event(event) => self.event(event),
             Effect::Halt { fault } => self.ended(Some(fault.to_string())),
-            _ => self
-                .streams
-                .effect(effect, |remote, frame_head| rings.message(remote, Direction::Out, &frame_head)),
+            _ => self.streams.effect(effect, |remote, frame_head| {
+                rings.message(remote, Direction::Out, &frame_head)
+            }),
         }
     }
 
@@ -399,7 +407,8 @@ impl Recorder for FlightRecorder {
         self.rings.note_answers();
         let now = self.rings.now;
         if let Some((raft, _)) = engine.consensus() {
-            let noted = self.role.as_ref().map(|(role, term, leader)| (*role, *term, leader.as_ref()));
+            let noted =
+                self.role.as_ref().map(|(role, term, leader)| (*role, *term, leader.as_ref()));
             if noted != Some((raft.role(), raft.term(), raft.leader())) {
                 self.role_changed(raft.role(), raft.term(), raft.leader().cloned());
             }
@@ -425,8 +434,8 @@ impl Rings {
         self.history.push(self.now, note);
     }
 
-    /// Notes an operation that took time. Of several slow operations in one second, the history gets only
-    /// those that are much slower than the previous one.
+    /// Notes an operation that took time. Of several slow operations in one second, the history
+    /// gets only those that are much slower than the previous one.
     fn push_timed(&mut self, kind: Timed, took: Micros, note: &Note) {
         let (at, slowest) = self.slowest[kind as usize];
         if took >= SLOW && (took > slowest + slowest / 4 || self.now - at >= STATUS_INTERVAL) {
@@ -445,10 +454,13 @@ impl Rings {
         let Some(frame) = Frame::parse_head(frame_head.head) else { return };
         self.peer_used_at[usize::from(peer)] = self.now;
         let message = Message::of(peer, &frame, frame_head);
-        let note = if direction == Direction::In { Note::Received(message) } else { Note::Sent(message) };
+        let note =
+            if direction == Direction::In { Note::Received(message) } else { Note::Sent(message) };
         match frame {
             Frame::Raft(
-                Received::DurableMessage(DurableMessage::VoteRequest(_) | DurableMessage::VoteReply { .. })
+                Received::DurableMessage(
+                    DurableMessage::VoteRequest(_) | DurableMessage::VoteReply { .. },
+                )
                 | Received::LeaderMessage(LeaderMessage::TimeoutNow { .. }, _),
             ) => self.push_history(&note),
             _ => self.detail.push(self.now, &note),
@@ -463,17 +475,28 @@ impl Rings {
     ) {
         let verdict = match (direction, ClientTag::of_head(frame_head.head)) {
             (Direction::In, Some(ClientTag::Write)) if writes.len() < MAX_CLIENT_WRITES => {
-                return writes.push_back(RequestStart::of_client(frame_head.size, &self.disk, self.now));
+                return writes.push_back(RequestStart::of_client(
+                    frame_head.size,
+                    &self.disk,
+                    self.now,
+                ));
             }
-            (Direction::Out, Some(ClientTag::Written)) => match Frame::parse_head(frame_head.head) {
-                Some(Frame::Client(ClientMessage::Written { result: Err(Failure::Unknown), .. })) => {
-                    Verdict::Unknown
+            (Direction::Out, Some(ClientTag::Written)) => {
+                match Frame::parse_head(frame_head.head) {
+                    Some(Frame::Client(ClientMessage::Written {
+                        result: Err(Failure::Unknown),
+                        ..
+                    })) => Verdict::Unknown,
+                    Some(Frame::Client(ClientMessage::Written { result: Err(_), .. })) => {
+                        Verdict::Refused
+                    }
+                    _ => Verdict::Ok,
                 }
-                Some(Frame::Client(ClientMessage::Written { result: Err(_), .. })) => Verdict::Refused,
-                _ => Verdict::Ok,
-            },
+            }
             (Direction::Out, Some(ClientTag::ReadBack)) => Verdict::Ok,
-            (Direction::Out, Some(ClientTag::OutOfMemory | ClientTag::Rejected)) => Verdict::Refused,
+            (Direction::Out, Some(ClientTag::OutOfMemory | ClientTag::Rejected)) => {
+                Verdict::Refused
+            }
             _ => return,
         };
         if let Some(start) = writes.pop_front() {
@@ -484,7 +507,9 @@ impl Rings {
     #[inline]
     fn answer(&mut self, start: RequestStart, verdict: Verdict) {
         match &mut self.answered {
-            Some((other, same, count)) if other.is_same_group(&start) && *same == verdict => *count += 1,
+            Some((other, same, count)) if other.is_same_group(&start) && *same == verdict => {
+                *count += 1
+            }
             _ => {
                 self.note_answers();
                 self.answered = Some((start, verdict, 1));

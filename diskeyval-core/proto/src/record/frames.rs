@@ -26,8 +26,8 @@ pub(super) struct FrameHead<'b> {
     pub(super) head: &'b [u8],
     /// The size of the whole body.
     pub(super) size: usize,
-    /// An id that is equal at both ends of a connection. It depends on the first message, and on the position
-    /// in the stream.
+    /// An id that is equal at both ends of a connection. It depends on the first message, and on
+    /// the position in the stream.
     pub(super) id: u64,
 }
 
@@ -104,8 +104,9 @@ impl Stream {
             let start = if earlier == 0 {
                 bytes
             } else {
-                self.partial
-                    .extend_from_slice(&bytes[..bytes.len().min(FRAME_LENGTH + HEAD_BYTES - earlier)]);
+                self.partial.extend_from_slice(
+                    &bytes[..bytes.len().min(FRAME_LENGTH + HEAD_BYTES - earlier)],
+                );
                 &self.partial
             };
             let Some((head, size)) = head_of(start) else {

@@ -13,7 +13,8 @@ use crate::io::{Effect, Input};
 use crate::prng::Seed;
 use crate::types::Instant;
 
-/// Encodes the turns of an engine. Its driver [takes](FullRecorder::take) the bytes from time to time.
+/// Encodes the turns of an engine. Its driver [takes](FullRecorder::take) the bytes from time to
+/// time.
 #[derive(Clone, Debug)]
 pub struct FullRecorder {
     plain: Vec<u8>,
@@ -22,12 +23,19 @@ pub struct FullRecorder {
 }
 
 impl FullRecorder {
-    /// Creates the recorder for an engine with these settings and this seed. Also returns the first bytes of
-    /// its file.
+    /// Creates the recorder for an engine with these settings and this seed. Also returns the first
+    /// bytes of its file.
     pub fn new(settings: &Settings, seed: &Seed) -> (FullRecorder, Vec<u8>) {
-        let start = Start { program: settings.version.to_string(), seed: seed.0, settings: settings.clone() };
+        let start = Start {
+            program: settings.version.to_string(),
+            seed: seed.0,
+            settings: settings.clone(),
+        };
         let (mut plain, mut file) = (Vec::new(), Format::Full.start());
-        put(&mut plain, &Record::Start(serde_json::to_string(&start).expect("settings have a JSON form")));
+        put(
+            &mut plain,
+            &Record::Start(serde_json::to_string(&start).expect("settings have a JSON form")),
+        );
         pack(&plain, &mut file);
         (FullRecorder { plain: Vec::new(), last: Instant::ZERO, digest: Digest::default() }, file)
     }

@@ -1,5 +1,5 @@
-//! The records of a full recording. These types are the format, with those that they contain: a change needs
-//! a new [`FULL_VERSION`](super::FULL_VERSION).
+//! The records of a full recording. These types are the format, with those that they contain: a
+//! change needs a new [`FULL_VERSION`](super::FULL_VERSION).
 //!
 //! ```text
 //! recording = Start (Turn input* Effects)* End?
@@ -20,8 +20,9 @@ use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
 use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
-    Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError, DialId,
-    KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind, Ticket,
+    Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError,
+    DialId, KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind,
+    Ticket,
 };
 
 /// One record. For writing, it borrows from the input.
@@ -106,14 +107,18 @@ fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::
     batch.parts().serialize(serializer)
 }
 
-fn read_batch<'de, 'i, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Cow<'i, Batch>, D::Error> {
+fn read_batch<'de, 'i, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Cow<'i, Batch>, D::Error> {
     BatchParts::deserialize(deserializer).map(|parts| Cow::Owned(Batch::from_parts(parts)))
 }
 
 impl<'i> Record<'i> {
     pub(super) fn of(input: &'i Input) -> Record<'i> {
         match input {
-            Input::Opened { conn, who, origin } => Record::Opened(*conn, Cow::Borrowed(who), *origin),
+            Input::Opened { conn, who, origin } => {
+                Record::Opened(*conn, Cow::Borrowed(who), *origin)
+            }
             Input::DialFailed { dial, why } => Record::DialFailed(*dial, Cow::Borrowed(why)),
             Input::Received { conn, bytes } => Record::Received(*conn, Cow::Borrowed(bytes)),
             Input::Drained { conn, bytes } => Record::Drained(*conn, *bytes),
@@ -135,7 +140,9 @@ impl<'i> Record<'i> {
     /// Returns the input, or `None` if this record is not a valid input.
     pub(super) fn into_input(self) -> Option<Input> {
         Some(match self {
-            Record::Opened(conn, who, origin) => Input::Opened { conn, who: who.into_owned(), origin },
+            Record::Opened(conn, who, origin) => {
+                Input::Opened { conn, who: who.into_owned(), origin }
+            }
             Record::DialFailed(dial, why) => Input::DialFailed { dial, why: why.into_owned() },
             Record::Received(conn, bytes) => Input::Received { conn, bytes: bytes.into_owned() },
             Record::Drained(conn, bytes) => Input::Drained { conn, bytes },
@@ -162,7 +169,9 @@ impl<'i> RecordedRequest<'i> {
             Request::Write(command) => RecordedRequest::Write(Cow::Borrowed(command)),
             Request::Batch(batch) => match batch.link() {
                 None => RecordedRequest::Batch(Cow::Borrowed(batch)),
-                Some(link) => RecordedRequest::Chained(Cow::Borrowed(batch), link.chain, link.position),
+                Some(link) => {
+                    RecordedRequest::Chained(Cow::Borrowed(batch), link.chain, link.position)
+                }
             },
             Request::Lock(entry) => RecordedRequest::Lock((**entry).clone()),
             Request::Unlock(handle, key, revision) => {
@@ -174,15 +183,17 @@ impl<'i> RecordedRequest<'i> {
             Request::View => RecordedRequest::View,
             Request::ViewWith { read } => RecordedRequest::ViewWith(*read),
             Request::ViewOf { range, read } => RecordedRequest::ViewOf(Cow::Borrowed(range), *read),
-            // A later page brings its own state along, and is answered at once, as a view is. Drivers do not
-            // ask for one.
+            // A later page brings its own state along, and is answered at once, as a view is.
+            // Drivers do not ask for one.
             Request::Scan { scan, .. } if scan.view().is_some() => RecordedRequest::View,
             Request::Scan { scan, read } => {
                 let flags = [scan.reversed, scan.keys_only, scan.count_only];
                 RecordedRequest::Scan(Cow::Borrowed(&scan.range), scan.limit, flags, *read)
             }
             Request::Backup { read } => RecordedRequest::Backup(*read),
-            Request::Restore { backup, above } => RecordedRequest::Restore(chunks_of(backup), *above),
+            Request::Restore { backup, above } => {
+                RecordedRequest::Restore(chunks_of(backup), *above)
+            }
             Request::Init => RecordedRequest::Init,
             Request::InitFrom { backup } => RecordedRequest::InitFrom(chunks_of(backup)),
             Request::Watch { range, after, with_keys } => {
@@ -191,7 +202,9 @@ impl<'i> RecordedRequest<'i> {
             Request::Status => RecordedRequest::Status,
             Request::Snapshot => RecordedRequest::Snapshot,
             Request::TransferLeadership { to } => RecordedRequest::TransferLeadership(to.clone()),
-            Request::ChangeMembers { change } => RecordedRequest::ChangeMembers(Cow::Borrowed(change)),
+            Request::ChangeMembers { change } => {
+                RecordedRequest::ChangeMembers(Cow::Borrowed(change))
+            }
             Request::Recover => RecordedRequest::Recover,
             Request::RenewLinks => RecordedRequest::RenewLinks,
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
@@ -220,13 +233,17 @@ impl<'i> RecordedRequest<'i> {
                 Request::Batch(batch.into_owned().with_placeholder(placeholder))
             }
             RecordedRequest::Lock(entry) => Request::Lock(Box::new(entry)),
-            RecordedRequest::Unlock(handle, key, revision) => Request::Unlock(handle, key, revision),
+            RecordedRequest::Unlock(handle, key, revision) => {
+                Request::Unlock(handle, key, revision)
+            }
             RecordedRequest::Lease(handle, ttl) => Request::Lease { handle, ttl },
             RecordedRequest::EndLease(handle) => Request::EndLease { handle },
             RecordedRequest::Get(key, read) => Request::Get { key: key.into_owned(), read },
             RecordedRequest::View => Request::View,
             RecordedRequest::ViewWith(read) => Request::ViewWith { read },
-            RecordedRequest::ViewOf(range, read) => Request::ViewOf { range: range.into_owned(), read },
+            RecordedRequest::ViewOf(range, read) => {
+                Request::ViewOf { range: range.into_owned(), read }
+            }
             RecordedRequest::Scan(range, limit, flags, read) => {
                 let mut scan = Box::new(Scan::from(range.into_owned()).limit(limit));
                 [scan.reversed, scan.keys_only, scan.count_only] = flags;
@@ -246,17 +263,23 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::Status => Request::Status,
             RecordedRequest::Snapshot => Request::Snapshot,
             RecordedRequest::TransferLeadership(to) => Request::TransferLeadership { to },
-            RecordedRequest::ChangeMembers(change) => Request::ChangeMembers { change: change.into_owned() },
+            RecordedRequest::ChangeMembers(change) => {
+                Request::ChangeMembers { change: change.into_owned() }
+            }
             RecordedRequest::Recover => Request::Recover,
             RecordedRequest::RenewLinks => Request::RenewLinks,
             RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
             RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, Vec::new(), read),
-            RecordedRequest::LookUpRanges(keys, ranges, read) => Request::LookUp(keys, ranges, read),
+            RecordedRequest::LookUpRanges(keys, ranges, read) => {
+                Request::LookUp(keys, ranges, read)
+            }
             RecordedRequest::SpareLeases(handles) => Request::SpareLeases(handles),
             RecordedRequest::OwnAddress(address) => Request::OwnAddress(address),
             RecordedRequest::Leave => Request::Leave,
-            RecordedRequest::Discovered(addresses, trouble) => Request::Discovered { addresses, trouble },
+            RecordedRequest::Discovered(addresses, trouble) => {
+                Request::Discovered { addresses, trouble }
+            }
         })
     }
 }

@@ -44,7 +44,8 @@ pub enum Note {
     LinkDown(NodeId, String),
     /// Any other event, as text.
     Event(String),
-    /// This many microseconds have passed since the previous turn, although an earlier turn was due.
+    /// This many microseconds have passed since the previous turn, although an earlier turn was
+    /// due.
     Stalled(u64),
     /// The status, once a second and after a change.
     Status(Box<StatusNote>),
@@ -73,18 +74,27 @@ impl Message {
     pub(super) fn of(peer: u8, frame: &Frame, frame_head: &FrameHead<'_>) -> Message {
         let (term, numbers) = match frame {
             Frame::Raft(message) => (message.term().0, numbers(message)),
-            Frame::Service(Service::Write { seq, attempt } | Service::Refused { seq, attempt, .. }, _) => {
-                (0, [*seq, u64::from(*attempt)])
-            }
-            Frame::Service(Service::Read { question, .. } | Service::ReadRefused { question }, _) => {
-                (0, [*question, 0])
-            }
+            Frame::Service(
+                Service::Write { seq, attempt } | Service::Refused { seq, attempt, .. },
+                _,
+            ) => (0, [*seq, u64::from(*attempt)]),
+            Frame::Service(
+                Service::Read { question, .. } | Service::ReadRefused { question },
+                _,
+            ) => (0, [*question, 0]),
             Frame::Service(Service::ReadAt { question, index }, _) => (0, [*question, index.0]),
             _ => (0, [0, 0]),
         };
         let [id @ .., _, _, _, _] = frame_head.id.to_le_bytes();
         let kind = u8::try_from(frame.kind()).unwrap_or(u8::MAX);
-        Message { peer, id, kind, term, numbers, size: u32::try_from(frame_head.size).unwrap_or(u32::MAX) }
+        Message {
+            peer,
+            id,
+            kind,
+            term,
+            numbers,
+            size: u32::try_from(frame_head.size).unwrap_or(u32::MAX),
+        }
     }
 
     /// Returns the name of its kind, as in the traces of the simulator.
@@ -94,7 +104,10 @@ impl Message {
 
     /// Returns `true` if the message only shows that its sender is alive.
     pub fn is_routine(&self) -> bool {
-        matches!((self.kind(), self.numbers), ("ping", _) | ("heartbeat", [_, 0]) | ("confirmed", [0, _]))
+        matches!(
+            (self.kind(), self.numbers),
+            ("ping", _) | ("heartbeat", [_, 0]) | ("confirmed", [0, _])
+        )
     }
 }
 
@@ -144,8 +157,8 @@ impl fmt::Display for Message {
     }
 }
 
-/// Requests of one kind that arrived in the same turn, and were answered in the same turn with the same
-/// verdict.
+/// Requests of one kind that arrived in the same turn, and were answered in the same turn with the
+/// same verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Requests {
@@ -242,6 +255,8 @@ pub enum DiskWork {
 
 impl fmt::Display for DiskWork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(["list", "create", "write", "fsync", "read", "remove", "rename"][*self as usize])
+        f.write_str(
+            ["list", "create", "write", "fsync", "read", "remove", "rename"][*self as usize],
+        )
     }
 }

@@ -15,17 +15,20 @@ use super::{BadRecording, Note, pack, put, ring};
 use crate::small::SmallSort;
 use crate::types::NodeId;
 
-/// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an overflow.
+/// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an
+/// overflow.
 const MAX_TIME: u64 = 1 << 57;
 
-/// The most bytes of a recording before compression: the largest `flight_bytes`, and room for the rest.
+/// The most bytes of a recording before compression: the largest `flight_bytes`, and room for the
+/// rest.
 const MAX_BYTES: usize = (1024 + 256) << 20;
 
-/// Stands between an id and its host. The format has no field for hosts, and earlier releases show such a
-/// note as it is.
+/// Stands between an id and its host. The format has no field for hosts, and earlier releases show
+/// such a note as it is.
 pub(super) const RUNS_ON: &str = " runs on ";
 
-/// One process run of a node. Times are in microseconds, by the clock of its machine, which begins anywhere.
+/// One process run of a node. Times are in microseconds, by the clock of its machine, which begins
+/// anywhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Run {
@@ -43,8 +46,8 @@ pub struct Run {
     pub heartbeat: u64,
 }
 
-/// What a node did lately. It has the names and addresses of nodes, and no key or value, so it can be sent to
-/// others. `diskeyval timeline` reads [its bytes](FlightRecording::to_bytes).
+/// What a node did lately. It has the names and addresses of nodes, and no key or value, so it can
+/// be sent to others. `diskeyval timeline` reads [its bytes](FlightRecording::to_bytes).
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FlightRecording {
     pub(super) run: Run,
@@ -76,8 +79,8 @@ impl FlightRecording {
         FlightRecording::from_chunks([file].into_iter())
     }
 
-    /// Works like [`from_bytes`](FlightRecording::from_bytes) on bytes that are split anywhere. It takes no chunk after the first
-    /// wrong block, so another kind of file is refused at once.
+    /// Works like [`from_bytes`](FlightRecording::from_bytes) on bytes that are split anywhere. It
+    /// takes no chunk after the first wrong block, so another kind of file is refused at once.
     ///
     /// # Errors
     /// As `from_bytes`.
@@ -116,7 +119,9 @@ impl FlightRecording {
     fn is_valid(&self) -> bool {
         let Run { started, election_timeout, heartbeat, .. } = self.run;
         let fits = |note: &Note| match note {
-            Note::Received(message) | Note::Sent(message) => usize::from(message.peer) < self.peers.len(),
+            Note::Received(message) | Note::Sent(message) => {
+                usize::from(message.peer) < self.peers.len()
+            }
             Note::Requests(requests) => requests.took() < MAX_TIME,
             Note::Disk(done) => done.took < MAX_TIME,
             Note::Stalled(span) => *span < MAX_TIME,
@@ -145,7 +150,8 @@ impl FlightRecording {
         &self.why
     }
 
-    /// Returns when the recording was taken, in microseconds: by the clock of its notes, and since 1970.
+    /// Returns when the recording was taken, in microseconds: by the clock of its notes, and
+    /// since 1970.
     pub fn taken(&self) -> (u64, u64) {
         (self.at, self.since_1970)
     }
@@ -157,13 +163,14 @@ impl FlightRecording {
 
     /// Returns the ids of the nodes whose host names are known, each with that name.
     pub fn hosts(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.waiting
-            .iter()
-            .filter_map(|note| if let Note::Event(text) = note { text.split_once(RUNS_ON) } else { None })
+        self.waiting.iter().filter_map(|note| {
+            if let Note::Event(text) = note { text.split_once(RUNS_ON) } else { None }
+        })
     }
 
-    /// Adds another recording of the same process run. A recording names at most 256 other nodes, so the
-    /// earlier one loses its notes around the messages of nodes that the later one no longer names.
+    /// Adds another recording of the same process run. A recording names at most 256 other nodes,
+    /// so the earlier one loses its notes around the messages of nodes that the later one no longer
+    /// names.
     ///
     /// # Errors
     /// Returns `other` if it belongs to another process run.
@@ -178,17 +185,21 @@ impl FlightRecording {
         self.peers.extend(other.peers.iter().skip(self.peers.len()).cloned());
         let names_former_peer = |(_, note): &(u64, Note)| match note {
             Note::Received(message) | Note::Sent(message) => {
-                self.peers.get(usize::from(message.peer)) != other.peers.get(usize::from(message.peer))
+                self.peers.get(usize::from(message.peer))
+                    != other.peers.get(usize::from(message.peer))
             }
             _ => false,
         };
         if !self.peers.starts_with(&other.peers) {
             for chunks in [&mut other.detail, &mut other.history] {
-                chunks
-                    .retain(|_, chunk| !ring::read(chunk).unwrap_or_default().iter().any(names_former_peer));
+                chunks.retain(|_, chunk| {
+                    !ring::read(chunk).unwrap_or_default().iter().any(names_former_peer)
+                });
             }
         }
-        for (later, earlier) in [(&mut self.detail, other.detail), (&mut self.history, other.history)] {
+        for (later, earlier) in
+            [(&mut self.detail, other.detail), (&mut self.history, other.history)]
+        {
             for (number, chunk) in earlier {
                 // The last chunk of each recording has grown since.
                 let known = later.entry(number).or_default();
@@ -203,7 +214,8 @@ impl FlightRecording {
     /// Returns all notes with their times, in order. Within a turn, received messages come first.
     pub fn notes(&self) -> Vec<(u64, Note)> {
         let chunks = self.history.values().chain(self.detail.values());
-        let mut notes: Vec<(u64, Note)> = chunks.filter_map(|chunk| ring::read(chunk)).flatten().collect();
+        let mut notes: Vec<(u64, Note)> =
+            chunks.filter_map(|chunk| ring::read(chunk)).flatten().collect();
         notes.extend(
             self.waiting
                 .iter()
@@ -220,14 +232,16 @@ impl FlightRecording {
         notes
     }
 
-    /// Returns the periods for which the recording has all messages, requests and disk operations. For other
-    /// times it has only rare events.
+    /// Returns the periods for which the recording has all messages, requests and disk operations.
+    /// For other times it has only rare events.
     pub fn detailed(&self) -> Vec<(u64, u64)> {
         let mut periods: Vec<(u64, u64)> = Vec::new();
         let mut before = None;
         for (number, chunk) in &self.detail {
             let notes = ring::read(chunk).unwrap_or_default();
-            let (Some((first, _)), Some((last, _))) = (notes.first(), notes.last()) else { continue };
+            let (Some((first, _)), Some((last, _))) = (notes.first(), notes.last()) else {
+                continue;
+            };
             match periods.last_mut() {
                 Some((_, to)) if before == number.checked_sub(1) => *to = *last,
                 _ => periods.push((if *number == 0 { self.run.started } else { *first }, *last)),

@@ -26,8 +26,8 @@ pub enum Step {
     Broken(Broken),
     /// The turn had other effects than the recorded ones: other messages, for example.
     Differs(Vec<&'static str>),
-    /// There is no further turn. Without `is_complete`, the recording ends before its node did, as when that
-    /// is killed.
+    /// There is no further turn. Without `is_complete`, the recording ends before its node did, as
+    /// when that is killed.
     Over {
         /// Whether the end of the node is recorded.
         is_complete: bool,
@@ -121,7 +121,8 @@ impl<'f> Replay<'f> {
     /// The file is damaged here.
     ///
     /// # Panics
-    /// If the engine panics. The recorded node has then panicked as well, unless the file was made by hand.
+    /// If the engine panics. The recorded node has then panicked as well, unless the file was made
+    /// by hand.
     pub fn step(&mut self) -> Result<Step, BadRecording> {
         self.step_with(&mut None::<Rules>)
     }
@@ -142,7 +143,9 @@ impl<'f> Replay<'f> {
                 Some(Record::Effects(digest)) => break Some(digest),
                 // The engine has panicked in this turn.
                 Some(Record::End) => break None,
-                Some(record) => self.inputs.push(record.into_input().ok_or_else(BadRecording::content)?),
+                Some(record) => {
+                    self.inputs.push(record.into_input().ok_or_else(BadRecording::content)?)
+                }
                 None => return Ok(Step::Over { is_complete: false }),
             }
         };
@@ -155,7 +158,8 @@ impl<'f> Replay<'f> {
         if let Some(broken) = self.rules.take_broken() {
             return Ok(Step::Broken(broken));
         }
-        let differs = |part: &usize| recorded.is_none_or(|recorded| recorded.0[*part] != digest.0[*part]);
+        let differs =
+            |part: &usize| recorded.is_none_or(|recorded| recorded.0[*part] != digest.0[*part]);
         let parts: Vec<&str> = (0..PARTS.len()).filter(differs).map(|part| PARTS[part]).collect();
         Ok(if parts.is_empty() { Step::Matches } else { Step::Differs(parts) })
     }

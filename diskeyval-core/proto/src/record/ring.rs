@@ -67,8 +67,9 @@ impl Ring {
 
     /// Drops each chunk that has a note from the time `at`, or from an earlier time.
     pub(super) fn drop_until(&mut self, at: Micros) {
-        let is_early =
-            |chunk: &[u8]| postcard::take_from_bytes::<Micros>(chunk).is_ok_and(|(first, _)| first <= at);
+        let is_early = |chunk: &[u8]| {
+            postcard::take_from_bytes::<Micros>(chunk).is_ok_and(|(first, _)| first <= at)
+        };
         if is_early(&self.open) {
             self.next_chunk();
         }
@@ -107,10 +108,14 @@ mod tests {
             ring.push(3 * n, &Note::Commit(n));
             assert!(ring.held + ring.open.capacity() <= limit);
         }
-        let notes: Vec<_> = ring.chunks().flat_map(|(_, chunk)| read(&chunk).expect("a chunk")).collect();
+        let notes: Vec<_> =
+            ring.chunks().flat_map(|(_, chunk)| read(&chunk).expect("a chunk")).collect();
         assert!(notes.len() > limit / 8, "{}", notes.len());
         assert!(
-            notes.iter().cloned().eq((count - notes.len() as u64..count).map(|n| (3 * n, Note::Commit(n))))
+            notes
+                .iter()
+                .cloned()
+                .eq((count - notes.len() as u64..count).map(|n| (3 * n, Note::Commit(n))))
         );
     }
 }

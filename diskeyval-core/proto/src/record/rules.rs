@@ -1,9 +1,9 @@
-//! The invariants that can be checked on one node alone. They are a subset of the simulator's rules, and have
-//! the same names.
+//! The invariants that can be checked on one node alone. They are a subset of the simulator's
+//! rules, and have the same names.
 //!
-//! Durability is derived from the disk operations, not from what the node claims: the state at the beginning
-//! of an fsync counts as durable once that fsync has ended. So the rules may miss a fault, but never accuse a
-//! correct node.
+//! Durability is derived from the disk operations, not from what the node claims: the state at the
+//! beginning of an fsync counts as durable once that fsync has ended. So the rules may miss a
+//! fault, but never accuse a correct node.
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::format;
@@ -21,8 +21,8 @@ use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::small::SmallMap;
 use crate::transport::Frame;
 use crate::types::{
-    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RaftRole, Seat, StorageKind, Term,
-    Ticket,
+    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RaftRole, Seat, StorageKind,
+    Term, Ticket,
 };
 
 /// The rules, each with its name.
@@ -34,7 +34,8 @@ pub const RULES: &[(&str, &str)] = &[
     ("S6", "a leader only appends"),
     (
         "S7",
-        "a follower commits only what a leader has committed or both have stored, and a committed entry stays",
+        "a follower commits only what a leader has committed or both have stored, and a committed \
+         entry stays",
     ),
     ("S8", "a vote goes only to a candidate whose log is as complete as the voter's"),
     ("S9", "a leader commits by an entry of its own term that a majority has acknowledged"),
@@ -105,8 +106,8 @@ pub(crate) struct Rules {
     streams: Streams<NodeId>,
     asked: BTreeSet<Ticket>,
     observed: Option<Observed>,
-    /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the fsyncs
-    /// begun.
+    /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the
+    /// fsyncs begun.
     received: Vec<(NodeId, Received)>,
     sent: Vec<(NodeId, DurableMessage)>,
     syncs: Vec<OpId>,
@@ -151,9 +152,12 @@ impl Rules {
             Some(observed) if observed.state.cluster == now.cluster => observed,
             // The first turn after a start, or in a new cluster, is not checked.
             former => {
-                let (votes, acknowledged) =
-                    former.take().map(|observed| (observed.votes, observed.acknowledged)).unwrap_or_default();
-                let observed = former.insert(Observed { votes, acknowledged, ..Observed::new(raft, now) });
+                let (votes, acknowledged) = former
+                    .take()
+                    .map(|observed| (observed.votes, observed.acknowledged))
+                    .unwrap_or_default();
+                let observed =
+                    former.insert(Observed { votes, acknowledged, ..Observed::new(raft, now) });
                 self.received.iter().for_each(|(peer, message)| observed.receive(peer, message));
                 return Ok(());
             }
@@ -168,8 +172,8 @@ impl Rules {
             observed.receive(peer, message);
             observed.note_vote_request(peer, message, &before);
         }
-        let former_voters =
-            (before.members != now.members).then(|| core::mem::replace(&mut observed.voters, voters(raft)));
+        let former_voters = (before.members != now.members)
+            .then(|| core::mem::replace(&mut observed.voters, voters(raft)));
         check_steps(raft, &before, &now)?;
         self.sent.iter().try_for_each(|(peer, durable_message)| {
             observed.check_promise(&self.own, peer, durable_message)
@@ -185,7 +189,8 @@ impl Rules {
         let has_majority = |is_among: &dyn Fn(&NodeId) -> bool| {
             let is_enough =
                 |half: &Vec<NodeId>| half.iter().filter(|id| is_among(id)).count() > half.len() / 2;
-            // Members can change more than once in a turn. Then a majority of any of the sets counts.
+            // Members can change more than once in a turn. Then a majority of any of the sets
+            // counts.
             match &former_voters {
                 None => observed.voters.iter().all(is_enough),
                 Some(former) => former.iter().chain(&observed.voters).any(is_enough),
@@ -209,7 +214,9 @@ impl Rules {
             );
             let has_entry = |id: &NodeId| match *id == self.own {
                 true => observed.durable.2 >= commit,
-                false => observed.acknowledged.get(id).is_some_and(|latest| *latest >= (term, commit)),
+                false => {
+                    observed.acknowledged.get(id).is_some_and(|latest| *latest >= (term, commit))
+                }
             };
             require!(
                 has_majority(&has_entry),
@@ -218,7 +225,11 @@ impl Rules {
             );
         } else if !led && now.role != RaftRole::Leader && commit > before.commit {
             let allowed = observed.leader_commit.max(observed.leader_stored.min(durable));
-            require!(commit <= allowed, "S7", "it commits {commit}, and leaders have told {allowed}");
+            require!(
+                commit <= allowed,
+                "S7",
+                "it commits {commit}, and leaders have told {allowed}"
+            );
         }
         Ok(())
     }
@@ -238,7 +249,8 @@ fn check_steps(raft: &Raft, before: &State, now: &State) -> Result<(), Broken> {
         "S13",
         "it has applied {applied} and committed {commit}, but its log ends at {last}"
     );
-    let is_kept = |index, term| index < raft.log().base().index || raft.log().term(index) == Some(term);
+    let is_kept =
+        |index, term| index < raft.log().base().index || raft.log().term(index) == Some(term);
     let is_committed_kept = before.commit_term.is_none_or(|term| is_kept(before.commit, term));
     require!(is_committed_kept, "S7", "it replaces the committed entry {}", before.commit);
     if before.role == RaftRole::Leader && before.term == term {
@@ -303,9 +315,11 @@ impl Observed {
                     | LeaderMessage::Stored { .. } => Index(0),
                 });
             }
-            Received::DurableMessage(DurableMessage::VoteReply { term, pre: false, granted: true })
-                if *term <= self.state.term =>
-            {
+            Received::DurableMessage(DurableMessage::VoteReply {
+                term,
+                pre: false,
+                granted: true,
+            }) if *term <= self.state.term => {
                 let latest = self.votes.entry(peer.clone()).or_default();
                 *latest = (*term).max(*latest);
             }
@@ -319,10 +333,12 @@ impl Observed {
         }
     }
 
-    /// Notes whether a candidate has an older log than this node, both before and after the turn of its first
-    /// request.
+    /// Notes whether a candidate has an older log than this node, both before and after the turn of
+    /// its first request.
     fn note_vote_request(&mut self, peer: &NodeId, message: &Received, before: &State) {
-        let Received::DurableMessage(DurableMessage::VoteRequest(request)) = message else { return };
+        let Received::DurableMessage(DurableMessage::VoteRequest(request)) = message else {
+            return;
+        };
         let rank = |entry: EntryId| (entry.term, entry.index);
         let is_outdated = rank(request.last) < rank(before.last).min(rank(self.state.last));
         let has_vote = before.term == request.term && before.vote.is_some();
@@ -330,7 +346,11 @@ impl Observed {
             return;
         }
         if is_outdated {
-            self.outdated_candidates.entry(peer.clone()).or_insert((request.term, request.last, before.last));
+            self.outdated_candidates.entry(peer.clone()).or_insert((
+                request.term,
+                request.last,
+                before.last,
+            ));
         } else {
             self.outdated_candidates.remove(peer);
         }
@@ -349,8 +369,8 @@ impl Observed {
                 require!(
                     is_durable,
                     "S4",
-                    "it acknowledges {matched} in term {term} to {peer}, and its disk has {durable_index} in \
-                     term {durable_term}"
+                    "it acknowledges {matched} in term {term} to {peer}, and its disk has \
+                     {durable_index} in term {durable_term}"
                 );
                 return Ok(());
             }
@@ -361,16 +381,25 @@ impl Observed {
         if let Some((_, other)) =
             self.voted.replace((term, candidate.clone())).filter(|(former, _)| *former == term)
         {
-            require!(other == *candidate, "S2", "it votes for {other} and for {candidate} in term {term}");
+            require!(
+                other == *candidate,
+                "S2",
+                "it votes for {other} and for {candidate} in term {term}"
+            );
         }
-        let is_durable =
-            term < *durable_term || (term, Some(candidate)) == (*durable_term, durable_vote.as_ref());
-        require!(is_durable, "S4", "it votes for {candidate} in term {term} before its disk has that vote");
+        let is_durable = term < *durable_term
+            || (term, Some(candidate)) == (*durable_term, durable_vote.as_ref());
+        require!(
+            is_durable,
+            "S4",
+            "it votes for {candidate} in term {term} before its disk has that vote"
+        );
         if let Some((_, theirs, ours)) =
             self.outdated_candidates.get(candidate).filter(|(asked, ..)| *asked == term)
         {
             let what = format!(
-                "it votes for {candidate} in term {term}, whose log ends at {theirs}, and its own at {ours}"
+                "it votes for {candidate} in term {term}, whose log ends at {theirs}, and its own \
+                 at {ours}"
             );
             return Err(Broken { rule: "S8", what });
         }
@@ -388,7 +417,9 @@ impl Recorder for Rules {
 
     fn input(&mut self, input: &Input) {
         match input {
-            Input::Opened { conn, who: Identity::Node(peer), .. } => self.streams.open(*conn, peer.clone()),
+            Input::Opened { conn, who: Identity::Node(peer), .. } => {
+                self.streams.open(*conn, peer.clone())
+            }
             Input::Ask { ticket, .. } => _ = self.asked.insert(*ticket),
             Input::Disk { op, result } => {
                 if let Some(observed) = &mut self.observed
@@ -413,14 +444,19 @@ impl Recorder for Rules {
                 let what = format!("it answers {ticket}, which does not wait for an answer");
                 self.broken.get_or_insert(Broken { rule: "V2", what });
             }
-            _ => self.streams.effect(effect, |peer, frame_head| match Frame::parse_head(frame_head.head) {
-                Some(Frame::Raft(Received::DurableMessage(durable_message))) => {
-                    self.sent.push((peer.clone(), durable_message));
+            _ => self.streams.effect(effect, |peer, frame_head| {
+                match Frame::parse_head(frame_head.head) {
+                    Some(Frame::Raft(Received::DurableMessage(durable_message))) => {
+                        self.sent.push((peer.clone(), durable_message));
+                    }
+                    Some(Frame::Raft(Received::LeaderMessage(
+                        LeaderMessage::Stored { index, .. },
+                        _,
+                    ))) => {
+                        self.vouched = self.vouched.max(index);
+                    }
+                    _ => {}
                 }
-                Some(Frame::Raft(Received::LeaderMessage(LeaderMessage::Stored { index, .. }, _))) => {
-                    self.vouched = self.vouched.max(index);
-                }
-                _ => {}
             }),
         }
     }

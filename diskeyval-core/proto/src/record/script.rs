@@ -1,8 +1,9 @@
 //! Turns the end of a full recording into a conversation script (`tests/scripts.md`).
 //!
-//! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2`
-//! and so on; terms and indexes are renumbered; entries are empty, and writes set `k` to `v`. First, messages
-//! bring a fresh node to the state before those turns. Then it gets the inputs of the recorded node.
+//! The script has the consensus of one node and nothing else. The node is `n1` and the other voters
+//! are `n2` and so on; terms and indexes are renumbered; entries are empty, and writes set `k` to
+//! `v`. First, messages bring a fresh node to the state before those turns. Then it gets the inputs
+//! of the recorded node.
 //!
 //! With the real state of the node, a script would be long and would contain secrets.
 
@@ -25,8 +26,8 @@ use crate::types::{ConnId, EntryId, Index, Instant, NodeId, OpId, RaftRole, Stor
 /// The command `alone` leaves a node with a log up to this index, in term 1.
 pub(crate) const ALONE_UP_TO: u64 = 100;
 
-/// The term that the script gives to the first entry of the recorded log. The term before it is needed for an
-/// election.
+/// The term that the script gives to the first entry of the recorded log. The term before it is
+/// needed for an election.
 const FIRST_TERM: u64 = 3;
 
 /// How many committed entries of the recorded log the script has.
@@ -35,7 +36,8 @@ const COMMITTED: u64 = 8;
 /// The command for a broken link that releases the node.
 const LOSE_LEADER: &str = "lose-leader n1";
 
-/// Returns the commands of a script with `turns` turns, up to the turn `last`. `replay` has not begun.
+/// Returns the commands of a script with `turns` turns, up to the turn `last`. `replay` has not
+/// begun.
 ///
 /// # Errors
 /// The file is damaged, or the node was no voter among others in those turns.
@@ -44,7 +46,8 @@ pub fn to_script(mut replay: Replay<'_>, last: u64, turns: u64) -> Result<String
     let mut broken = None;
     while replay.turns() < last {
         if writer.script.is_none() && replay.turns() >= last.saturating_sub(turns) {
-            let silence = writer.now.since(writer.last_message_at[usize::from(replay.engine().is_leader())]);
+            let silence =
+                writer.now.since(writer.last_message_at[usize::from(replay.engine().is_leader())]);
             writer.script = Script::begin(&replay, silence);
         }
         match replay.step_with(&mut writer)? {
@@ -53,8 +56,8 @@ pub fn to_script(mut replay: Replay<'_>, last: u64, turns: u64) -> Result<String
             Step::Matches | Step::Differs(_) => {}
         }
     }
-    let why =
-        "in its last turns the node was not one of several voters, and a script has only their consensus";
+    let why = "in its last turns the node was not one of several voters, and a script has only \
+               their consensus";
     let mut script = writer.script.ok_or_else(|| BadRecording::new(why))?;
     script.pass_time();
     let about = match broken {
@@ -100,7 +103,8 @@ impl Script {
         let (raft, _) = engine.consensus().filter(|_| engine.is_member())?;
         let mut peers = voters(raft).into_iter().next()?;
         peers.remove(peers.iter().position(|id| *id == settings.node_id)?);
-        let index = Index(raft.commit().0.saturating_sub(COMMITTED).max(1)).max(raft.log().base().index);
+        let index =
+            Index(raft.commit().0.saturating_sub(COMMITTED).max(1)).max(raft.log().base().index);
         let base = EntryId { index, term: raft.log().term(index).filter(|_| !peers.is_empty())? };
         let lines = alloc::vec![
             format!("cluster {}", peers.len() + 1),
@@ -124,7 +128,9 @@ impl Script {
         script.push_line("alone n1".into());
         script.set_up(raft, &settings.node_id);
         match raft.role() {
-            RaftRole::Follower | RaftRole::Leader => script.passed = silence.min(settings.election_timeout),
+            RaftRole::Follower | RaftRole::Leader => {
+                script.passed = silence.min(settings.election_timeout)
+            }
             RaftRole::PreCandidate => {
                 script.passed = settings.election_timeout;
                 script.push_line("time-out n1".into());
@@ -140,7 +146,8 @@ impl Script {
     /// Brings the node to the log, term, vote and role of the recorded one.
     fn set_up(&mut self, raft: &Raft, own: &NodeId) {
         let (term, commit, log) = (self.term(raft.term()), self.index(raft.commit()), raft.log());
-        let terms = (self.base.index.0..=log.last().index.0).filter_map(|index| log.term(Index(index)));
+        let terms =
+            (self.base.index.0..=log.last().index.0).filter_map(|index| log.term(Index(index)));
         let (earlier, current): (Vec<u64>, Vec<u64>) =
             terms.map(|of| self.term(of)).partition(|of| *of < term);
         let end = ALONE_UP_TO + earlier.len() as u64;
@@ -154,22 +161,31 @@ impl Script {
         let leader = raft.leader().and_then(|leader| self.name(leader));
         match raft.vote().map(|vote| (vote == own, self.name(vote))) {
             Some((true, _)) => {
-                self.push_line(format!("tell n2 heartbeat t{} commit={} round=0", term - 1, commit.min(end)));
+                self.push_line(format!(
+                    "tell n2 heartbeat t{} commit={} round=0",
+                    term - 1,
+                    commit.min(end)
+                ));
                 self.push_line(format!("tell n2 timeout-now t{}", term - 1));
             }
-            Some((_, Some(candidate))) => {
-                self.push_line(format!("tell {candidate} vote-request t{term} last={prev} handed over"))
-            }
+            Some((_, Some(candidate))) => self.push_line(format!(
+                "tell {candidate} vote-request t{term} last={prev} handed over"
+            )),
             _ => self.push_line(format!("tell n2 vote t{term} refused")),
         }
         if raft.is_leader() {
-            (0..self.peers.len().div_ceil(2))
-                .for_each(|index| self.push_line(format!("tell n{} vote t{term} granted", index + 2)));
+            (0..self.peers.len().div_ceil(2)).for_each(|index| {
+                self.push_line(format!("tell n{} vote t{term} granted", index + 2))
+            });
             self.write(current.len().saturating_sub(1) as u64);
             for (index, peer) in self.peers.clone().iter().enumerate() {
-                let matched = raft.progress(peer).map_or(0, |progress| self.index(progress.matched));
+                let matched =
+                    raft.progress(peer).map_or(0, |progress| self.index(progress.matched));
                 if matched > ALONE_UP_TO {
-                    self.push_line(format!("tell n{} appended t{term} matched={matched}", index + 2));
+                    self.push_line(format!(
+                        "tell n{} appended t{term} matched={matched}",
+                        index + 2
+                    ));
                 }
             }
         } else if leader.is_some() || !current.is_empty() {
@@ -218,10 +234,12 @@ impl Script {
         let text = match message {
             Received::LeaderMessage(LeaderMessage::Append(append), all) => {
                 // The script has no entries before its base.
-                let skipped = usize::try_from(self.base.index.0.saturating_sub(append.prev.index.0))
-                    .unwrap_or(usize::MAX);
+                let skipped =
+                    usize::try_from(self.base.index.0.saturating_sub(append.prev.index.0))
+                        .unwrap_or(usize::MAX);
                 let prev = self.entry(if skipped > 0 { self.base } else { append.prev });
-                let terms: Vec<u64> = all.iter().skip(skipped).map(|entry| self.term(entry.term)).collect();
+                let terms: Vec<u64> =
+                    all.iter().skip(skipped).map(|entry| self.term(entry.term)).collect();
                 format!(
                     "append t{term} prev={prev} commit={} entries={}",
                     self.index(append.commit),
@@ -235,9 +253,15 @@ impl Script {
                 format!("stored t{term} {}", self.index(*index))
             }
             Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), _) => {
-                format!("heartbeat t{term} commit={} round={}", self.index(heartbeat.commit), heartbeat.round)
+                format!(
+                    "heartbeat t{term} commit={} round={}",
+                    self.index(heartbeat.commit),
+                    heartbeat.round
+                )
             }
-            Received::LeaderMessage(LeaderMessage::TimeoutNow { .. }, _) => format!("timeout-now t{term}"),
+            Received::LeaderMessage(LeaderMessage::TimeoutNow { .. }, _) => {
+                format!("timeout-now t{term}")
+            }
             Received::DurableMessage(DurableMessage::VoteRequest(request)) => {
                 let (pre, handed) = (
                     if request.pre { "pre-" } else { "" },
@@ -256,16 +280,24 @@ impl Script {
                 format!("appended t{term} matched={}", self.index(*matched))
             }
             Received::DurableMessage(DurableMessage::Conflict { probed, hint, .. }) => {
-                format!("conflict t{term} probed={} hint={}", self.index(*probed), self.entry(*hint))
+                format!(
+                    "conflict t{term} probed={} hint={}",
+                    self.index(*probed),
+                    self.entry(*hint)
+                )
             }
             // The script has no reads, and so no rounds.
             Received::DurableMessage(DurableMessage::Confirmed { .. }) => {
                 format!("confirmed t{term} round=0")
             }
-            Received::LeaderMessage(LeaderMessage::Snapshot(_) | LeaderMessage::Offer { .. }, _)
+            Received::LeaderMessage(
+                LeaderMessage::Snapshot(_) | LeaderMessage::Offer { .. },
+                _,
+            )
             | Received::DurableMessage(DurableMessage::Received { .. }) => {
-                return self
-                    .push_line(format!("# Left out: a message of {name} about a snapshot or a reset."));
+                return self.push_line(format!(
+                    "# Left out: a message of {name} about a snapshot or a reset."
+                ));
             }
         };
         self.push_line(format!("tell {name} {text}"));
@@ -274,7 +306,8 @@ impl Script {
 
 /// Returns the terms of entries as `2*t3,1*t4`, or `-` for none.
 fn entries(terms: &[u64]) -> String {
-    let runs: Vec<String> = terms.chunk_by(u64::eq).map(|run| format!("{}*t{}", run.len(), run[0])).collect();
+    let runs: Vec<String> =
+        terms.chunk_by(u64::eq).map(|run| format!("{}*t{}", run.len(), run[0])).collect();
     if runs.is_empty() { "-".to_string() } else { runs.join(",") }
 }
 
@@ -298,8 +331,8 @@ impl Recorder for Writer {
                 decoder.push(bytes.clone());
                 while let Ok(Some(body)) = decoder.next() {
                     let Ok(Frame::Raft(message)) = Frame::parse(&body) else { continue };
-                    self.last_message_at[usize::from(matches!(message, Received::DurableMessage(_)))] =
-                        self.now;
+                    self.last_message_at
+                        [usize::from(matches!(message, Received::DurableMessage(_)))] = self.now;
                     self.script.iter_mut().for_each(|script| script.push_message(peer, &message));
                 }
             }
@@ -323,7 +356,9 @@ impl Recorder for Writer {
     }
 
     fn end(&mut self, engine: &Engine) {
-        let (Some(script), Some((raft, _))) = (&mut self.script, engine.consensus()) else { return };
+        let (Some(script), Some((raft, _))) = (&mut self.script, engine.consensus()) else {
+            return;
+        };
         let (last, pre_votes) = (raft.log().last(), engine.metrics().pre_votes_started);
         if !core::mem::replace(&mut script.is_released, raft.is_released()) && script.is_released {
             script.push_line(LOSE_LEADER.into());
@@ -337,10 +372,15 @@ impl Recorder for Writer {
         let before = core::mem::replace(&mut script.last, last);
         if raft.is_leader() {
             // A new leader appends its first entry by itself.
-            script.write(last.index.0.saturating_sub(before.index.0 + u64::from(before.term != last.term)));
+            script.write(
+                last.index.0.saturating_sub(before.index.0 + u64::from(before.term != last.term)),
+            );
         }
         if !self.syncs.is_empty() && !core::mem::replace(&mut script.is_held, true) {
-            let waits = script.lines.get(script.before_turn).is_some_and(|line| line.starts_with("advance"));
+            let waits = script
+                .lines
+                .get(script.before_turn)
+                .is_some_and(|line| line.starts_with("advance"));
             script.lines.insert(script.before_turn + usize::from(waits), "hold-disk n1".into());
         }
     }

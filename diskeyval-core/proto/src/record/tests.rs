@@ -22,8 +22,10 @@ mod mutants;
 /// Runs the commands of a script.
 fn played(commands: &str) -> World {
     let mut world = World::default();
-    let lines =
-        commands.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '-']));
+    let lines = commands
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with(['#', '-']));
     lines.for_each(|line| run_command(&mut world, line));
     world
 }
@@ -64,11 +66,12 @@ fn replayed(file: &[u8]) -> Result<(Step, u64), BadRecording> {
 /// Returns the flight recorder of a recorded node, and its alarms with their milliseconds.
 fn flown(file: &[u8]) -> (FlightRecorder, Vec<(Alarm, u128)>) {
     let mut replay = open(file).expect("a recording");
-    let mut recorder =
-        FlightRecorder::new(replay.settings(), &Seed::from_u64(1), Instant::ZERO).expect("the default");
+    let mut recorder = FlightRecorder::new(replay.settings(), &Seed::from_u64(1), Instant::ZERO)
+        .expect("the default");
     let mut alarms = Vec::new();
     while replay.step_with(&mut recorder) == Ok(Step::Matches) {
-        alarms.extend(recorder.take_alarm().map(|alarm| (alarm, replay.recorded_time().as_millis())));
+        alarms
+            .extend(recorder.take_alarm().map(|alarm| (alarm, replay.recorded_time().as_millis())));
     }
     (recorder, alarms)
 }
@@ -130,7 +133,8 @@ fn a_flight_recording_has_no_key_and_no_value() {
     }
 }
 
-/// If the recordings of all nodes are the same for other keys and values, then they confirm no guess.
+/// If the recordings of all nodes are the same for other keys and values, then they confirm no
+/// guess.
 #[test]
 fn flight_recordings_are_the_same_for_other_keys_and_values() {
     let story = format!(
@@ -149,8 +153,8 @@ fn flight_recordings_are_the_same_for_other_keys_and_values() {
         advance 2s
         getlocal n2 secret-key"
     );
-    // The hash of the state takes 18 or 19 bytes in a snapshot, by chance. Any hash in a recording would make
-    // all of them differ.
+    // The hash of the state takes 18 or 19 bytes in a snapshot, by chance. Any hash in a recording
+    // would make all of them differ.
     let all = ["secret", "hidden", "masked", "veiled", "covert"].map(|word| {
         let mut world = played(&story.replace("secret", word));
         ["n1", "n2", "n3"].map(|node| taken(&flown(&world.recording(node)).0).to_bytes())
@@ -162,7 +166,9 @@ fn flight_recordings_are_the_same_for_other_keys_and_values() {
 fn alarms_come_for_a_slow_write_and_a_lost_leader_and_a_halt() {
     let mut world = played(STORY);
     let (mut recorder, alarms) = flown(&world.recording("n2"));
-    let [(Alarm::SlowWrite, written), (Alarm::NoLeader, lonely)] = alarms[..] else { panic!("{alarms:?}") };
+    let [(Alarm::SlowWrite, written), (Alarm::NoLeader, lonely)] = alarms[..] else {
+        panic!("{alarms:?}")
+    };
     // It leads for up to an election timeout after the cut.
     assert!((1_600..2_600).contains(&(lonely - written)), "{alarms:?}");
     // The others soon have another leader.
@@ -173,10 +179,16 @@ fn alarms_come_for_a_slow_write_and_a_lost_leader_and_a_halt() {
 
 #[test]
 fn what_still_waits_is_in_a_recording() {
-    let mut world = played("cluster 3\ndisk\nstart\nelect n2\nhold-disk\nset n2 k v\nadvance 200ms");
+    let mut world =
+        played("cluster 3\ndisk\nstart\nelect n2\nhold-disk\nset n2 k v\nadvance 200ms");
     let notes = taken(&flown(&world.recording("n2")).0).notes();
-    let [.., (_, Note::Requests(write)), (_, Note::Disk(disk))] = &notes[..] else { panic!("{notes:?}") };
-    assert_eq!((write.verdict, write.majority, disk.verdict), (Verdict::Waiting, 0, Verdict::Waiting));
+    let [.., (_, Note::Requests(write)), (_, Note::Disk(disk))] = &notes[..] else {
+        panic!("{notes:?}")
+    };
+    assert_eq!(
+        (write.verdict, write.majority, disk.verdict),
+        (Verdict::Waiting, 0, Verdict::Waiting)
+    );
     assert!(write.disk >= 150_000 && write.disk == disk.took, "{write:?} {disk:?}");
 }
 
@@ -186,7 +198,8 @@ fn recordings_of_one_run_add_up_and_those_of_two_do_not() {
     settings.limits.flight_bytes = 64 << 10;
     let (mut recorder, other) = [1, 2]
         .map(|seed| {
-            FlightRecorder::new(&settings, &Seed::from_u64(seed), Instant::ZERO).expect("it has memory")
+            FlightRecorder::new(&settings, &Seed::from_u64(seed), Instant::ZERO)
+                .expect("it has memory")
         })
         .into();
     let mut parts = Vec::new();
@@ -216,21 +229,31 @@ fn a_damaged_file_is_refused_and_a_full_recording_may_be_cut_anywhere() {
     }
     for at in 0..full.len() {
         for file in [&full[..at], &flipped(&full, at)] {
-            assert!(matches!(replayed(file), Err(_) | Ok((Step::Over { is_complete: false }, 0))), "{at}");
+            assert!(
+                matches!(replayed(file), Err(_) | Ok((Step::Over { is_complete: false }, 0))),
+                "{at}"
+            );
         }
     }
-    let why = |file: &[u8]| FlightRecording::from_bytes(file).expect_err("no flight recording").to_string();
+    let why = |file: &[u8]| {
+        FlightRecording::from_bytes(file).expect_err("no flight recording").to_string()
+    };
     assert!(why(&full).contains("use `diskeyval replay`"));
     assert!(why(&flipped(&flight, 8)).contains("version 9"));
     assert!(why(&flipped(&flight, 40)).contains("damaged from byte 10 on"));
     assert!(why(b"").contains("no recording"));
-    assert!(replayed(&flight).is_err_and(|why| why.to_string().contains("use `diskeyval timeline`")));
+    assert!(
+        replayed(&flight).is_err_and(|why| why.to_string().contains("use `diskeyval timeline`"))
+    );
 }
 
 #[test]
 fn an_endless_file_is_no_flight_recording() {
     let flight = taken(&flown(&played("cluster 1\nstart").recording("n1")).0).to_bytes();
-    assert_eq!(FlightRecording::from_chunks(flight.chunks(3)), FlightRecording::from_bytes(&flight));
+    assert_eq!(
+        FlightRecording::from_chunks(flight.chunks(3)),
+        FlightRecording::from_bytes(&flight)
+    );
     let why = |start: &[u8], repeated: &[u8]| {
         let chunks = [start].into_iter().chain(core::iter::repeat(repeated));
         FlightRecording::read_within(1 << 20, chunks).expect_err("no end").to_string()
@@ -270,7 +293,9 @@ fn the_writes_of_a_remote_client_are_recorded() {
         recorder.input(&Input::Received { conn, bytes });
     }
     recorder.begin(Instant::from_nanos(7_000));
-    answers.into_iter().for_each(|answer| recorder.effect(&Effect::Send { conn, bytes: frame(answer) }));
+    answers
+        .into_iter()
+        .for_each(|answer| recorder.effect(&Effect::Send { conn, bytes: frame(answer) }));
     recorder.end(&Engine::open(settings(), Seed::from_u64(1)));
     let of_client = |(_, note)| match note {
         Note::Requests(done) if done.kind == RequestKind::ClientWrite => {
@@ -282,8 +307,8 @@ fn the_writes_of_a_remote_client_are_recorded() {
     assert_eq!(found, [(2, Verdict::Ok, 7), (1, Verdict::Unknown, 7), (1, Verdict::Refused, 7)]);
 }
 
-/// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far ahead of its
-/// commit index.
+/// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far
+/// ahead of its commit index.
 #[test]
 fn a_script_brings_a_node_to_where_the_recorded_one_was() {
     // What waits for the disk before a script begins is durable in it.
@@ -304,8 +329,8 @@ fn a_script_brings_a_node_to_where_the_recorded_one_was() {
                 continue;
             }
             for turns in [1, 4] {
-                let script =
-                    to_script(open(&file).expect("a recording"), replay.turns(), turns).expect("a voter");
+                let script = to_script(open(&file).expect("a recording"), replay.turns(), turns)
+                    .expect("a voter");
                 assert_eq!(find(script.as_bytes(), "secret"), None);
                 let reached = played(&script).engine("n1").map(shape);
                 assert_eq!(reached, now, "{node}, turn {}:\n{script}", replay.turns());
@@ -320,7 +345,8 @@ fn a_script_brings_a_node_to_where_the_recorded_one_was() {
     );
 }
 
-/// Returns a golden file. One that is missing is written: that of a new version. None is ever replaced.
+/// Returns a golden file. One that is missing is written: that of a new version. None is ever
+/// replaced.
 fn golden(name: &str, present: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
     let path = engine_folder().join("tests/golden").join(name);
     if std::env::var_os("UPDATE").is_some() && !path.exists() {

@@ -114,10 +114,17 @@ impl RequestStart {
         (self.kind, self.at) == (other.kind, other.at)
     }
 
-    pub(super) fn end(&self, count: u32, verdict: Verdict, disk: &DiskTimer, now: Micros) -> Requests {
+    pub(super) fn end(
+        &self,
+        count: u32,
+        verdict: Verdict,
+        disk: &DiskTimer,
+        now: Micros,
+    ) -> Requests {
         let RequestStart { kind, size, at, queued, .. } = *self;
         let took = now.saturating_sub(at);
-        let disk = if kind == RequestKind::Read { 0 } else { disk.wait_of(self, verdict, now).min(took) };
+        let disk =
+            if kind == RequestKind::Read { 0 } else { disk.wait_of(self, verdict, now).min(took) };
         Requests { kind, count, verdict, key: [0; 4], size, queued, disk, majority: took - disk }
     }
 }
@@ -158,7 +165,9 @@ impl PendingRequests {
         };
         match self.groups.back_mut() {
             Some(group) if ticket <= group.last => {}
-            Some(group) if (group.last + 1, group.start.kind, group.start.at) == (ticket, kind, now) => {
+            Some(group)
+                if (group.last + 1, group.start.kind, group.start.at) == (ticket, kind, now) =>
+            {
                 group.last = ticket;
                 group.open += 1;
             }
@@ -169,7 +178,8 @@ impl PendingRequests {
                     Request::Get { key, .. } => key.len(),
                     _ => 0,
                 };
-                let start = RequestStart { kind, queued, ..RequestStart::of_client(size, disk, now) };
+                let start =
+                    RequestStart { kind, queued, ..RequestStart::of_client(size, disk, now) };
                 self.groups.push_back(Group { first: ticket, last: ticket, open: 1, start });
             }
         }
@@ -179,7 +189,8 @@ impl PendingRequests {
     #[inline]
     pub(super) fn answered(&mut self, Ticket(ticket): Ticket) -> Option<RequestStart> {
         let is_oldest = ticket <= self.groups.front()?.last;
-        let index = if is_oldest { 0 } else { self.groups.partition_point(|group| group.last < ticket) };
+        let index =
+            if is_oldest { 0 } else { self.groups.partition_point(|group| group.last < ticket) };
         let group = self.groups.get_mut(index).filter(|group| group.first <= ticket)?;
         let start = group.start;
         group.open -= 1;

@@ -1,6 +1,6 @@
-//! Requests to the leader that are no writes: leadership transfers and membership changes. They wait at the
-//! node that got them, which forwards each one to the leader once per term. There is at most one of each
-//! kind. The leader may receive a request twice without harm.
+//! Requests to the leader that are no writes: leadership transfers and membership changes. They
+//! wait at the node that got them, which forwards each one to the leader once per term. There is at
+//! most one of each kind. The leader may receive a request twice without harm.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -11,8 +11,8 @@ use crate::io::Answer;
 use crate::raft::{ReconfigureError, TransferError};
 use crate::transport::Service;
 use crate::types::{
-    Asker, Doubt, Error, Hindrance, Index, Instant, MAX_MEMBERS, Member, MemberChange, NodeId, Obstacle,
-    Refusal, Term,
+    Asker, Doubt, Error, Hindrance, Index, Instant, MAX_MEMBERS, Member, MemberChange, NodeId,
+    Obstacle, Refusal, Term,
 };
 
 /// A requested action.
@@ -37,8 +37,8 @@ struct AdminRequest {
     deadline: Instant,
     /// The number with which it was forwarded last.
     question: u64,
-    /// The leader when it was first forwarded. Without a named successor, any other leader completes the
-    /// transfer.
+    /// The leader when it was first forwarded. Without a named successor, any other leader
+    /// completes the transfer.
     not_by: Option<NodeId>,
     /// The leader that has the request, and its term.
     with: Option<(NodeId, Term)>,
@@ -73,7 +73,8 @@ impl AdminAction {
         }
     }
 
-    /// Returns the answer for the program. `done_at` is the entry that completed the membership change.
+    /// Returns the answer for the program. `done_at` is the entry that completed the membership
+    /// change.
     fn answer(&self, result: Result<(), Error>, done_at: Option<Index>) -> Answer {
         match self {
             AdminAction::TransferLeadership(_) => Answer::Transferred(result),
@@ -121,7 +122,8 @@ impl AdminRequests {
     }
 
     fn check(&self, action: &AdminAction) -> Result<(), Refusal> {
-        let is_same_kind = |open: &&AdminRequest| open.action.is_about_members() == action.is_about_members();
+        let is_same_kind =
+            |open: &&AdminRequest| open.action.is_about_members() == action.is_about_members();
         match (self.open.iter().find(is_same_kind).map(|open| &open.action), action) {
             (Some(AdminAction::TransferLeadership(to)), _) => {
                 Err(not_transferred(Hindrance::UnderWay { to: to.clone() }))
@@ -140,8 +142,8 @@ impl AdminRequests {
         self.open.is_empty()
     }
 
-    /// Forwards the requests that this leader does not have yet. `send` returns `false` if there is no
-    /// link, and an error if the leader is this node and refuses.
+    /// Forwards the requests that this leader does not have yet. `send` returns `false` if there is
+    /// no link, and an error if the leader is this node and refuses.
     pub(crate) fn forward(
         &mut self,
         leader: &NodeId,
@@ -150,7 +152,8 @@ impl AdminRequests {
         mut send: impl FnMut(u64, AdminAction, Duration) -> Result<bool, AdminError>,
     ) -> Option<(u64, AdminError)> {
         for request in &mut self.open {
-            let is_there = request.with.as_ref().is_some_and(|with| *with == (leader.clone(), term));
+            let is_there =
+                request.with.as_ref().is_some_and(|with| *with == (leader.clone(), term));
             if request.pause_until.is_some() || request.done_at.is_some() || is_there {
                 continue;
             }
@@ -205,8 +208,8 @@ impl AdminRequests {
         }
     }
 
-    /// The leader reports that a request has failed. If it does not lead any more, the request is forwarded
-    /// again after `again_at`.
+    /// The leader reports that a request has failed. If it does not lead any more, the request is
+    /// forwarded again after `again_at`.
     pub(crate) fn failed(
         &mut self,
         question: u64,
@@ -215,14 +218,17 @@ impl AdminRequests {
         requests: &mut PendingRequests,
     ) {
         // The answer belongs to an earlier number: the request was forwarded again since.
-        let Some(at) = self.open.iter().position(|request| request.question == question) else { return };
+        let Some(at) = self.open.iter().position(|request| request.question == question) else {
+            return;
+        };
         let Some(request) = self.open.get_mut(at) else { return };
         let Some((leader, _)) = request.with.clone() else { return };
         let refusal = match why {
             AdminError::Transfer(TransferError::NotLeader)
             | AdminError::Reconfigure(ReconfigureError::NotLeader, _) => {
                 // It may have appended entries of the change before its term ended.
-                request.in_doubt |= request.with.take().is_some() && request.action.is_about_members();
+                request.in_doubt |=
+                    request.with.take().is_some() && request.action.is_about_members();
                 request.pause_until = Some(again_at);
                 return;
             }
@@ -277,7 +283,12 @@ impl AdminRequests {
     }
 
     /// Ends expired requests. If no leader has such a request, `refusal` gives the reason.
-    pub(crate) fn expire(&mut self, now: Instant, refusal: &Refusal, requests: &mut PendingRequests) {
+    pub(crate) fn expire(
+        &mut self,
+        now: Instant,
+        refusal: &Refusal,
+        requests: &mut PendingRequests,
+    ) {
         for request in self.open.extract_if(.., |request| now >= request.deadline) {
             let what = match &request.action {
                 AdminAction::TransferLeadership(_) => "to hand over, and leadership may still move",

@@ -5,7 +5,12 @@ use crate::types::{Asker, Content, Error, Instant, Operations, Refusal};
 
 impl PendingRequests {
     /// Carries out the batch of a client, for which this node is one of several.
-    pub(crate) fn batch_of_client(&mut self, asker: Asker, operations: Operations, deadline: Instant) {
+    pub(crate) fn batch_of_client(
+        &mut self,
+        asker: Asker,
+        operations: Operations,
+        deadline: Instant,
+    ) {
         self.add_write(Purpose::Asked(asker), Content::Batch(operations), deadline);
     }
 
@@ -19,14 +24,16 @@ impl PendingRequests {
         self.pause();
     }
 
-    /// The client uses another cluster from now on. Its leases are lost, and no write that names one of them may get there:
-    /// the number can belong to something else.
+    /// The client uses another cluster from now on. Its leases are lost, and no write that names
+    /// one of them may get there: the number can belong to something else.
     pub(crate) fn leave_cluster(&mut self) {
         self.leave_ended_leases(&Refusal::LeaseEnded.into());
         self.leases.lose_all();
         for seq in self.sequence_numbers() {
             let names_lease = self.pending(seq).is_some_and(|write| match &write.content {
-                Content::Batch(operations) => operations.iter().any(|op| op.named_lease().is_some()),
+                Content::Batch(operations) => {
+                    operations.iter().any(|op| op.named_lease().is_some())
+                }
                 Content::Command(_) => false,
             });
             if names_lease {

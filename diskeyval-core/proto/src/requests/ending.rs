@@ -30,7 +30,9 @@ impl PendingRequests {
         }
         self.end_where(
             |deadline| deadline <= now,
-            |in_doubt| if in_doubt { Error::Unknown(too_late(refusal)) } else { refusal.clone().into() },
+            |in_doubt| {
+                if in_doubt { Error::Unknown(too_late(refusal)) } else { refusal.clone().into() }
+            },
         );
         let writes = self.writes.iter().flatten().map(|write| write.deadline);
         self.earliest = writes.chain(self.reads.earliest()).min();
@@ -38,7 +40,8 @@ impl PendingRequests {
 
     /// Ends all requests because the node was stopped or has halted.
     pub(crate) fn close(&mut self, fault: Option<&Fault>) {
-        let refused = Error::Refused(fault.map_or(Refusal::Stopped, |fault| Refusal::Halted(fault.clone())));
+        let refused =
+            Error::Refused(fault.map_or(Refusal::Stopped, |fault| Refusal::Halted(fault.clone())));
         self.leave_ended_leases(&refused);
         self.end_where(
             |_| true,
@@ -73,7 +76,9 @@ impl PendingRequests {
 /// Returns why a write that was sent has no result in time.
 pub(super) fn too_late(refusal: &Refusal) -> Doubt {
     match refusal {
-        Refusal::NoQuorum { why } | Refusal::NotAdmitted { why } => Doubt::Deadline { why: why.clone() },
+        Refusal::NoQuorum { why } | Refusal::NotAdmitted { why } => {
+            Doubt::Deadline { why: why.clone() }
+        }
         other => Doubt::Deadline { why: other.to_string() },
     }
 }

@@ -1,13 +1,18 @@
 //! Leases that this node keeps alive for its program.
 //!
-//! 1. A lease is valid for nine tenths of its time to live, since clocks differ, counted from when it was requested, or the last
-//!    renewal that was answered. Within a third of its time to live, it is renewed, in one entry with the others that are nearly due.
-//! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the cluster still has it.
-//! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a lease, so its time to live is no limit.
-//! 4. A node that stops ends the leases of its program, as far as it can in its last moments. It renews those that it was asked to
-//!    spare until it has stopped.
-//! 5. While the end of a lease waits for unsettled writes, the lease is renewed. Otherwise it could expire before them.
-//! 6. The release of a lock checks its key by the same write. If the key has changed, another write ends the lease.
+//! 1. A lease is valid for nine tenths of its time to live, since clocks differ, counted from when
+//!    it was requested, or the last renewal that was answered. Within a third of its time to live,
+//!    it is renewed, in one entry with the others that are nearly due.
+//! 2. A lease that is no longer valid is lost, and stays lost: the node ends it, in case the
+//!    cluster still has it.
+//! 3. The end of a lease is repeated until the cluster has answered it. An outage hardly ages a
+//!    lease, so its time to live is no limit.
+//! 4. A node that stops ends the leases of its program, as far as it can in its last moments. It
+//!    renews those that it was asked to spare until it has stopped.
+//! 5. While the end of a lease waits for unsettled writes, the lease is renewed. Otherwise it could
+//!    expire before them.
+//! 6. The release of a lock checks its key by the same write. If the key has changed, another write
+//!    ends the lease.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -23,16 +28,16 @@ use super::{PendingRequests, PendingWrite, Purpose};
 use crate::io::{Answer, Request};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Asker, Batch, BatchResult, Content, Doubt, Error, Expect, Instant, LeaseAction, LeaseId, MAX_OPERATIONS,
-    Op, OpResult, Refusal, WriteResult, earlier, whole,
+    Asker, Batch, BatchResult, Content, Doubt, Error, Expect, Instant, LeaseAction, LeaseId,
+    MAX_OPERATIONS, Op, OpResult, Refusal, WriteResult, earlier, whole,
 };
 
 /// The leases of this node, by the numbers that the program has given them.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Leases {
     kept: BTreeMap<u64, Kept>,
-    /// The held leases by the time of their next renewal, and by the end of their validity. So the number of leases does not
-    /// matter for the cost of one.
+    /// The held leases by the time of their next renewal, and by the end of their validity. So the
+    /// number of leases does not matter for the cost of one.
     renewals: BTreeSet<(Instant, u64)>,
     ends: BTreeSet<(Instant, u64)>,
     /// When a lease has to be renewed, or is lost. Nothing has to be done before.
@@ -87,7 +92,10 @@ impl Kept {
     /// Returns a lease that was granted or renewed by a request at this time.
     fn held(id: LeaseId, ttl: Duration, asked: Instant) -> (Kept, Instant) {
         let valid_until = asked + (ttl - ttl / 10);
-        (Kept::Held { id, ttl, valid_until, renew_at: (asked + ttl / 3).coalesced(ttl / 6) }, valid_until)
+        (
+            Kept::Held { id, ttl, valid_until, renew_at: (asked + ttl / 3).coalesced(ttl / 6) },
+            valid_until,
+        )
     }
 }
 
@@ -162,7 +170,13 @@ impl Leases {
 
 impl PendingRequests {
     /// Requests a lease.
-    pub(crate) fn lease(&mut self, ticket: impl Into<Asker>, handle: u64, ttl: Duration, deadline: Instant) {
+    pub(crate) fn lease(
+        &mut self,
+        ticket: impl Into<Asker>,
+        handle: u64,
+        ttl: Duration,
+        deadline: Instant,
+    ) {
         let ticket = ticket.into();
         let Some(ttl) = whole(ttl) else {
             return self.answer(ticket, Answer::Leased(Err(Refusal::BadTtl { given: ttl }.into())));
@@ -172,7 +186,8 @@ impl PendingRequests {
         self.write_leases(write, [Op::lease(LeaseAction::Grant(ttl))].into(), deadline);
     }
 
-    /// Ends a lease for the program. That of a lock has a key, with the revision that the key must still have.
+    /// Ends a lease for the program. That of a lock has a key, with the revision that the key must
+    /// still have.
     pub(crate) fn end_lease(
         &mut self,
         ticket: impl Into<Asker>,
@@ -180,8 +195,12 @@ impl PendingRequests {
         key: Option<(Bytes, u64)>,
         deadline: Instant,
     ) {
-        let kept =
-            self.leases.kept.get(&handle).filter(|_| !self.leases.releasing.contains(&handle)).cloned();
+        let kept = self
+            .leases
+            .kept
+            .get(&handle)
+            .filter(|_| !self.leases.releasing.contains(&handle))
+            .cloned();
         if kept.is_none() {
             return self.answer(ticket, Answer::LeaseEnded(Err(Refusal::LeaseEnded.into())));
         }
@@ -200,14 +219,20 @@ impl PendingRequests {
     /// Returns the handles of the leases that the program still wants.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn leases(&self) -> Vec<u64> {
-        self.leases.kept.keys().filter(|handle| !self.leases.releasing.contains(handle)).copied().collect()
+        self.leases
+            .kept
+            .keys()
+            .filter(|handle| !self.leases.releasing.contains(handle))
+            .copied()
+            .collect()
     }
 
     pub(crate) fn has_lease_reports(&self) -> bool {
         !self.leases.reports.is_empty()
     }
 
-    /// Returns until when each lease is valid whose validity has changed; `None` means that it has ended.
+    /// Returns until when each lease is valid whose validity has changed; `None` means that it has
+    /// ended.
     pub(crate) fn take_lease_reports(&mut self) -> Vec<(u64, Option<Instant>)> {
         mem::take(&mut self.leases.reports)
     }
@@ -229,7 +254,8 @@ impl PendingRequests {
                 first_end = earlier(first_end, Some(valid_until));
             }
         }
-        if let Some(deadline) = first_end.filter(|_| !self.leases.is_renewing && self.has_number_for_leases())
+        if let Some(deadline) =
+            first_end.filter(|_| !self.leases.is_renewing && self.has_number_for_leases())
         {
             self.leases.is_renewing = true;
             let (handles, ops) = due.into_iter().unzip();
@@ -243,21 +269,29 @@ impl PendingRequests {
 
     fn lose(&mut self, handle: u64) {
         if let Some(id) = self.leases.remove(handle) {
-            self.revoke([Ended::unasked(id, handle, self.leases.stops_at.unwrap_or(self.now + ONE_ATTEMPT))]);
+            self.revoke([Ended::unasked(
+                id,
+                handle,
+                self.leases.stops_at.unwrap_or(self.now + ONE_ATTEMPT),
+            )]);
         }
     }
 
-    /// Ends leases, and those that had to wait before. Each write takes a number, and the cluster keeps few results for a client.
+    /// Ends leases, and those that had to wait before. Each write takes a number, and the cluster
+    /// keeps few results for a client.
     fn revoke(&mut self, ended: impl IntoIterator<Item = Ended>) {
         self.leases.ended.extend(ended);
         while !self.leases.ended.is_empty() && self.has_number_for_leases() {
             // A check that fails ends its batch, so it has one of its own.
-            let unchecked = self.leases.ended.iter().take(MAX_OPERATIONS).take_while(|it| it.key.is_none());
+            let unchecked =
+                self.leases.ended.iter().take(MAX_OPERATIONS).take_while(|it| it.key.is_none());
             let len = unchecked.count().max(1);
             let ended: Vec<Ended> = self.leases.ended.drain(..len).collect();
             let deadline = ended.iter().map(|ended| ended.deadline).max().unwrap_or(self.now);
-            let check =
-                ended[0].key.clone().map(|(key, revision)| Op::check(key, Expect::Revision(revision)));
+            let check = ended[0]
+                .key
+                .clone()
+                .map(|(key, revision)| Op::check(key, Expect::Revision(revision)));
             let revoke = ended.iter().map(|ended| Op::lease(LeaseAction::Revoke(ended.id)));
             let ops = check.into_iter().chain(revoke).collect();
             self.write_leases(LeaseWrite::Revoke { ended }, ops, deadline);
@@ -267,11 +301,15 @@ impl PendingRequests {
         }
     }
 
-    /// Gives more time to the ends of leases that are still in a moving queue. At the back of the queue, they would be late again.
+    /// Gives more time to the ends of leases that are still in a moving queue. At the back of the
+    /// queue, they would be late again.
     pub(super) fn extend_waiting_releases(&mut self) {
         let is_moving = |write: &PendingWrite| self.window.last_success > Some(write.since);
-        for write in
-            self.writes.iter_mut().flatten().filter(|write| write.deadline <= self.now && write.attempt == 0)
+        for write in self
+            .writes
+            .iter_mut()
+            .flatten()
+            .filter(|write| write.deadline <= self.now && write.attempt == 0)
         {
             if is_moving(write)
                 && !self.leases.is_stopping()
@@ -281,8 +319,10 @@ impl PendingRequests {
                 (write.since, write.deadline) = (self.now, self.now + ONE_ATTEMPT);
                 for asker in ended.iter_mut().filter_map(|ended| ended.asker.take()) {
                     let why = "the release follows earlier writes of this program".into();
-                    self.answers
-                        .push_back((asker, Answer::LeaseEnded(Err(Error::Unknown(Doubt::Deadline { why })))));
+                    self.answers.push_back((
+                        asker,
+                        Answer::LeaseEnded(Err(Error::Unknown(Doubt::Deadline { why }))),
+                    ));
                 }
             }
         }
@@ -295,11 +335,13 @@ impl PendingRequests {
     /// Ends all leases but these, which [`end_leases`](Self::end_leases) leaves alone from now on.
     pub(crate) fn spare_leases(&mut self, handles: Vec<u64>) {
         // The end of a lease that waits for dropped writes still needs its renewals.
-        self.leases.spared = handles.into_iter().chain(self.leases.releasing.iter().copied()).collect();
+        self.leases.spared =
+            handles.into_iter().chain(self.leases.releasing.iter().copied()).collect();
         self.end_unspared(self.now + ONE_ATTEMPT);
     }
 
-    /// Returns `true` if a request ends a lease that was spared. A node that hands its role over still takes such a request.
+    /// Returns `true` if a request ends a lease that was spared. A node that hands its role over
+    /// still takes such a request.
     pub(crate) fn ends_spared_lease(&self, request: &Request) -> bool {
         matches!(request, Request::EndLease { handle } | Request::Unlock(handle, ..) if self.leases.spared.contains(handle))
     }
@@ -324,8 +366,8 @@ impl PendingRequests {
         self.revoke([]);
     }
 
-    /// Ends all leases that are not spared, since the program ends, and those that it has ended itself, until this time. Returns
-    /// `false` if there are none.
+    /// Ends all leases that are not spared, since the program ends, and those that it has ended
+    /// itself, until this time. Returns `false` if there are none.
     pub(crate) fn end_leases(&mut self, until: Instant) -> bool {
         self.leases.stops_at = Some(until);
         self.end_unspared(until);
@@ -361,13 +403,18 @@ impl PendingRequests {
                 } else {
                     operations
                 };
-                self.add_write(Purpose::Lease(Box::new(write)), Content::Batch(operations), deadline);
+                self.add_write(
+                    Purpose::Lease(Box::new(write)),
+                    Content::Batch(operations),
+                    deadline,
+                );
             }
             Err(mistake) => unreachable!("{mistake}"),
         }
     }
 
-    /// Notes the lease that a request has got, if any. It is ended at once if the program no longer wants it.
+    /// Notes the lease that a request has got, if any. It is ended at once if the program no longer
+    /// wants it.
     pub(super) fn lease_was_granted(
         &mut self,
         handle: u64,
@@ -386,7 +433,11 @@ impl PendingRequests {
     }
 
     /// Handles the end of a write that concerns leases.
-    pub(super) fn lease_write_ended(&mut self, write: LeaseWrite, result: Result<WriteResult, Error>) {
+    pub(super) fn lease_write_ended(
+        &mut self,
+        write: LeaseWrite,
+        result: Result<WriteResult, Error>,
+    ) {
         let result = result.map(|result| {
             result
                 .into_batch()
@@ -406,7 +457,9 @@ impl PendingRequests {
                 self.leases.is_renewing = false;
                 let results = result.map(|result| result.results);
                 for (place, handle) in handles.into_iter().enumerate() {
-                    let Some(&Kept::Held { id, ttl, valid_until, .. }) = self.leases.kept.get(&handle) else {
+                    let Some(&Kept::Held { id, ttl, valid_until, .. }) =
+                        self.leases.kept.get(&handle)
+                    else {
                         continue;
                     };
                     match results.as_ref().map(|results| results.get(place)) {
@@ -414,16 +467,20 @@ impl PendingRequests {
                         Ok(_) => _ = self.leases.remove(handle),
                         Err(_) => {
                             let renew_at = self.now + self.to_send.pause;
-                            self.leases.set(handle, Some(Kept::Held { id, ttl, valid_until, renew_at }));
+                            self.leases
+                                .set(handle, Some(Kept::Held { id, ttl, valid_until, renew_at }));
                         }
                     }
                 }
             }
             LeaseWrite::Revoke { ended } => {
                 let results = result.map(|result| result.results);
-                let is_repeated = results.as_ref().is_err_and(is_temporary) && !self.leases.is_stopping();
+                let is_repeated =
+                    results.as_ref().is_err_and(is_temporary) && !self.leases.is_stopping();
                 mutate!(is_repeated, ReleaseIsGivenUp => false);
-                for (place, Ended { id, handle, asker, key, deadline }) in ended.into_iter().enumerate() {
+                for (place, Ended { id, handle, asker, key, deadline }) in
+                    ended.into_iter().enumerate()
+                {
                     self.leases.remove(handle);
                     let place = place + usize::from(key.is_some());
                     let result = results.as_ref().map(|results| results.get(place));
@@ -440,7 +497,9 @@ impl PendingRequests {
                         Ok(_) => Ok(()),
                         Err(error) => Err(error.clone()),
                     };
-                    asker.into_iter().for_each(|asker| self.answer(asker, Answer::LeaseEnded(ended.clone())));
+                    asker
+                        .into_iter()
+                        .for_each(|asker| self.answer(asker, Answer::LeaseEnded(ended.clone())));
                 }
             }
         }
@@ -595,7 +654,11 @@ mod tests {
             assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
             requests.wake(at(second));
             requests.expire(&Refusal::NoQuorum { why: "cut off".into() });
-            assert_eq!(requests.next_answer().is_some(), second == 3, "the program waits for one attempt");
+            assert_eq!(
+                requests.next_answer().is_some(),
+                second == 3,
+                "the program waits for one attempt"
+            );
             requests.wake(at(second + 1));
         }
         let (seq, _) = sent(&mut requests);
@@ -636,7 +699,10 @@ mod tests {
         end(&mut requests, 1, 8, OpResult::Set);
         requests.expire(&Refusal::Stopped);
         assert!(requests.next_to_send().is_none());
-        assert!(matches!(requests.answers.back(), Some((_, Answer::LeaseEnded(Err(Error::Unknown(_)))))));
+        assert!(matches!(
+            requests.answers.back(),
+            Some((_, Answer::LeaseEnded(Err(Error::Unknown(_)))))
+        ));
         end(&mut requests, 2, 9, OpResult::Set);
         assert_eq!(sent(&mut requests), (3, [LeaseAction::Revoke(LeaseId(7))].into()));
     }

@@ -1,9 +1,11 @@
 //! Enters the queue of a lock by one write, which also grants the lease of the key.
 //!
-//! 1. Only the result of that write names the lease. Without it, nobody could end the lease, and its key would block the queue for
-//!    its time to live. So a write that may take effect stays pending beyond its time limit, and its lease is ended afterwards.
-//! 2. The result is lost with the session. A session of a client ends when the client is cut off, so a client enters by one write only
-//!    if the lease lives no longer than the session. Otherwise the write only grants the lease, and the program enters by a second one.
+//! 1. Only the result of that write names the lease. Without it, nobody could end the lease, and
+//!    its key would block the queue for its time to live. So a write that may take effect stays
+//!    pending beyond its time limit, and its lease is ended afterwards.
+//! 2. The result is lost with the session. A session of a client ends when the client is cut off,
+//!    so a client enters by one write only if the lease lives no longer than the session. Otherwise
+//!    the write only grants the lease, and the program enters by a second one.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -15,7 +17,8 @@ use super::{PendingRequests, PendingWrite, Purpose};
 use crate::io::{Answer, LockEntry};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    Asker, Batch, BatchResult, Content, Error, Instant, LeaseAction, LeaseId, Op, OpResult, Refusal, whole,
+    Asker, Batch, BatchResult, Content, Error, Instant, LeaseAction, LeaseId, Op, OpResult,
+    Refusal, whole,
 };
 
 /// A write that enters a queue.
@@ -51,13 +54,15 @@ impl PendingRequests {
     ) {
         let LockEntry { handle, ttl, queue, name, only_if_free } = entry;
         let Some(ttl) = whole(ttl) else {
-            return self.answer(ticket, Answer::Batched(Err(Refusal::BadTtl { given: ttl }.into())));
+            return self
+                .answer(ticket, Answer::Batched(Err(Refusal::BadTtl { given: ttl }.into())));
         };
         let batch = match session_ttl.is_none_or(|session_ttl| ttl <= session_ttl) {
             true => Batch::entering(&queue, name, ttl, only_if_free),
             false => Op::lease(LeaseAction::Grant(ttl)).into(),
         };
-        let operations = batch.into_operations().unwrap_or_else(|mistake| unreachable!("{mistake}"));
+        let operations =
+            batch.into_operations().unwrap_or_else(|mistake| unreachable!("{mistake}"));
         self.leases.request(handle);
         let entering = Entering { asker: Some(ticket.into()), handle, ttl, asked: self.now };
         let purpose = Purpose::Lease(Box::new(LeaseWrite::Enter(entering)));
@@ -69,14 +74,16 @@ impl PendingRequests {
         let Entering { asker, handle, ttl, asked } = entering;
         let prevents_grant =
             |result: &OpResult| matches!(result, OpResult::Mismatch { .. } | OpResult::LeaseFull);
-        let granted = result.as_ref().ok().filter(|result| !result.results.iter().any(prevents_grant));
+        let granted =
+            result.as_ref().ok().filter(|result| !result.results.iter().any(prevents_grant));
         self.lease_was_granted(handle, granted.map(|result| LeaseId(result.revision)), ttl, asked);
         if let Some(asker) = asker {
             self.answer(asker, Answer::Batched(result));
         }
     }
 
-    /// Gives more time to the writes that may have entered a queue, and tells their callers that the outcome is unknown.
+    /// Gives more time to the writes that may have entered a queue, and tells their callers that
+    /// the outcome is unknown.
     pub(super) fn abandon_late_entries(&mut self, refusal: &Refusal) {
         let mut late = Vec::new();
         for write in self.writes.iter_mut().flatten().filter(|write| write.deadline <= self.now) {
@@ -110,7 +117,13 @@ mod tests {
     const TTL: Duration = Duration::from_secs(90);
 
     fn entry() -> LockEntry {
-        LockEntry { handle: 7, ttl: TTL, queue: "lock/1/a/".into(), name: "n1".into(), only_if_free: false }
+        LockEntry {
+            handle: 7,
+            ttl: TTL,
+            queue: "lock/1/a/".into(),
+            name: "n1".into(),
+            only_if_free: false,
+        }
     }
 
     fn sent(requests: &mut PendingRequests) -> (u64, Vec<Op>) {
@@ -133,8 +146,10 @@ mod tests {
         for second in [2, 30, 600] {
             requests.wake(at(second));
             requests.expire(&Refusal::NoQuorum { why: "cut off".into() });
-            let is_told =
-                matches!(requests.next_answer(), Some((_, Answer::Batched(Err(Error::Unknown(_))))));
+            let is_told = matches!(
+                requests.next_answer(),
+                Some((_, Answer::Batched(Err(Error::Unknown(_)))))
+            );
             assert_eq!(is_told, second == 2);
         }
         end(&mut requests, seq, &[OpResult::Matched, OpResult::Set]);
@@ -166,7 +181,9 @@ mod tests {
         assert_eq!(ops, [Op::check("key", Expect::Revision(5)), revoke.clone()]);
         end(&mut requests, seq, &[OpResult::Mismatch { actual: None }, OpResult::Skipped]);
         let lost = Error::from(Refusal::LeaseEnded);
-        assert!(matches!(requests.next_answer(), Some((_, Answer::LeaseEnded(Err(error)))) if error == lost));
+        assert!(
+            matches!(requests.next_answer(), Some((_, Answer::LeaseEnded(Err(error)))) if error == lost)
+        );
         assert_eq!(sent(&mut requests).1, [revoke]);
     }
 }

@@ -1,8 +1,9 @@
-//! How the writes of a replica move between its own session and the client session that it has as an observer.
+//! How the writes of a replica move between its own session and the client session that it has as
+//! an observer.
 //!
-//! An observer that is admitted may still have writes on their way through a member. Until none of them can take effect, its
-//! writes also carry their numbers in the client session. So the cluster applies each once, and a later write settles the earlier
-//! ones, whichever way they take.
+//! An observer that is admitted may still have writes on their way through a member. Until none of
+//! them can take effect, its writes also carry their numbers in the client session. So the cluster
+//! applies each once, and a later write settles the earlier ones, whichever way they take.
 
 use alloc::boxed::Box;
 
@@ -10,8 +11,8 @@ use super::{FOR_LEASES, PendingRequests, Purpose, Route, Session, window};
 use crate::kv::{CLIENT_WINDOW, Machine};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Asker, ClientKey, ClientNumber, ClientWrite, Content, Doubt, Error, LeaseId, Operations, Refusal, Write,
-    WriteResult,
+    Asker, ClientKey, ClientNumber, ClientWrite, Content, Doubt, Error, LeaseId, Operations,
+    Refusal, Write, WriteResult,
 };
 
 /// The client session of a former observer.
@@ -20,31 +21,39 @@ pub(super) struct FormerSession {
     id: LeaseId,
     /// Writes with lower numbers may have been sent in it.
     sent_below: u64,
-    /// Once none of those can take effect any more: the first write that does not carry a number in it.
+    /// Once none of those can take effect any more: the first write that does not carry a number in
+    /// it.
     unused_from: Option<u64>,
 }
 
 impl PendingRequests {
-    /// Keeps the numbers of pending writes within the window of a client session, or lets them use that of a node.
+    /// Keeps the numbers of pending writes within the window of a client session, or lets them use
+    /// that of a node.
     pub(crate) fn narrow_window(&mut self, is_narrow: bool) {
         let narrow = usize::try_from(CLIENT_WINDOW).unwrap_or(usize::MAX) - FOR_LEASES;
-        self.span =
-            window(&self.limits).min(if is_narrow || self.former.is_some() { narrow } else { usize::MAX });
+        self.span = window(&self.limits).min(if is_narrow || self.former.is_some() {
+            narrow
+        } else {
+            usize::MAX
+        });
     }
 
-    /// Makes all replicas the owner of the lease that a batch grants. So the process can keep it as a member and as an observer.
+    /// Makes all replicas the owner of the lease that a batch grants. So the process can keep it as
+    /// a member and as an observer.
     pub(super) fn granting(&self, mut operations: Operations) -> Operations {
         if self.is_replica && is(Mutant::LeaseNeedsItsPlace) {
             return operations;
         }
         if self.is_replica {
-            operations.client = Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number: None }));
+            operations.client =
+                Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number: None }));
         }
         operations
     }
 
-    /// The applied log says that the node is no member. So it knows the results of all writes in its own session, and the others
-    /// move on. Its clients have gone to other nodes, and send their writes there.
+    /// The applied log says that the node is no member. So it knows the results of all writes in
+    /// its own session, and the others move on. Its clients have gone to other nodes, and send
+    /// their writes there.
     pub(crate) fn begin_observing(&mut self, route: Option<Route>) {
         if self.former.take().is_some() || matches!(self.session, Session::Open(_)) {
             self.session_lost();
@@ -62,8 +71,8 @@ impl PendingRequests {
         }
     }
 
-    /// The observer was admitted. `has_unknown`: one of its writes has ended as unknown. Returns `true` if the client session is
-    /// still needed.
+    /// The observer was admitted. `has_unknown`: one of its writes has ended as unknown. Returns
+    /// `true` if the client session is still needed.
     pub(crate) fn end_observing(&mut self, session: Option<LeaseId>, has_unknown: bool) -> bool {
         self.set_route(None);
         let has_doubt = has_unknown || self.writes.iter().flatten().any(|write| write.in_doubt);
@@ -91,7 +100,8 @@ impl PendingRequests {
     /// Adds the number in the former session to a write, if it needs one.
     #[cold]
     pub(super) fn with_former_number(&mut self, write: Write) -> Write {
-        let Some(former) = self.former.filter(|it| it.unused_from.is_none() || write.seq < it.sent_below)
+        let Some(former) =
+            self.former.filter(|it| it.unused_from.is_none() || write.seq < it.sent_below)
         else {
             return write;
         };
@@ -101,7 +111,8 @@ impl PendingRequests {
             .pending(write.seq)
             .is_some_and(|write| !matches!(write.purpose, Purpose::Asked(Asker::Client(_))))
         {
-            operations.client = Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number }));
+            operations.client =
+                Some(Box::new(ClientWrite { client: ClientKey::OBSERVERS, number }));
         }
         Write { content: Content::Batch(operations), ..write }
     }
@@ -119,7 +130,9 @@ impl PendingRequests {
             .pending(seq)
             .filter(|write| is_empty && !matches!(write.purpose, Purpose::Asked(Asker::Client(_))))
         {
-            Some(write) if write.in_doubt && was_sent_in_it => Err(Error::Unknown(Doubt::SessionEnded)),
+            Some(write) if write.in_doubt && was_sent_in_it => {
+                Err(Error::Unknown(Doubt::SessionEnded))
+            }
             Some(_) => Err(Refusal::SessionEnded.into()),
             None => Ok(result),
         }

@@ -1,12 +1,17 @@
-//! Overload: a node sends the leader only as many writes as finish in time, and refuses what has waited too long.
+//! Overload: a node sends the leader only as many writes as finish in time, and refuses what has
+//! waited too long.
 //!
-//! A write that was sent can only succeed or end as unknown. A write that waits at its node can be refused without any effect.
+//! A write that was sent can only succeed or end as unknown. A write that waits at its node can be
+//! refused without any effect.
 //!
-//! 1. The writes that were sent and have not ended fit into a window. It shrinks when a write takes more than a third of its time,
-//!    or more than an election timeout, and grows when writes are fast.
+//! 1. The writes that were sent and have not ended fit into a window. It shrinks when a write takes
+//!    more than a third of its time, or more than an election timeout, and grows when writes are
+//!    fast.
 //! 2. A write that has waited for half of its time is refused.
-//! 3. From then on until the queue is empty, a new write is refused at once if the queue already takes a quarter of its time.
-//! 4. A write that meets a full log is sent again, until half of its time is over: a snapshot is about to make room.
+//! 3. From then on until the queue is empty, a new write is refused at once if the queue already
+//!    takes a quarter of its time.
+//! 4. A write that meets a full log is sent again, until half of its time is over: a snapshot is
+//!    about to make room.
 //! 5. Renewals of leases do not wait. The end of a lease waits for its turn, and is never refused.
 
 use core::time::Duration;
@@ -40,7 +45,8 @@ pub(super) struct SendWindow {
 
 impl SendWindow {
     pub(super) fn new(limits: &Limits, election_timeout: Duration) -> SendWindow {
-        // The write of a follower takes two round trips, and the leader replicates a window in each.
+        // The write of a follower takes two round trips, and the leader replicates a window in
+        // each.
         let window = limits.append_window;
         SendWindow {
             size: window / 2,
@@ -86,7 +92,8 @@ impl SendWindow {
         self.in_flight -= weight(&write.content);
     }
 
-    /// Notes the end of a write that was sent, and adapts the window to the time that the write took.
+    /// Notes the end of a write that was sent, and adapts the window to the time that the write
+    /// took.
     pub(super) fn ended(&mut self, write: &PendingWrite, now: Instant) {
         self.in_flight -= weight(&write.content);
         // A few small writes are slow for another reason, and say nothing about a larger window.
@@ -97,7 +104,8 @@ impl SendWindow {
         let target = (write.deadline.since(write.since) / 3).min(self.longest);
         if took > target {
             let in_time = write.ahead as u128 * target.as_micros() / took.as_micros().max(1);
-            self.size = self.size.min(usize::try_from(in_time).unwrap_or(usize::MAX)).max(self.least);
+            self.size =
+                self.size.min(usize::try_from(in_time).unwrap_or(usize::MAX)).max(self.least);
         } else if took <= target / 2 {
             self.size = self.size.max(write.ahead.saturating_mul(2)).min(self.most);
         } else {
@@ -138,13 +146,14 @@ impl PendingRequests {
     /// Returns an error if the queue takes too long for a new write.
     pub(super) fn check_queue(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
         let is_long = self.window.is_overloaded
-            && self
-                .first_waiting()
-                .is_some_and(|(_, first)| self.window.waited(first, self.now) > deadline.since(self.now) / 4);
+            && self.first_waiting().is_some_and(|(_, first)| {
+                self.window.waited(first, self.now) > deadline.since(self.now) / 4
+            });
         if is_long && !content.renews_leases() { Err(TOO_LATE) } else { Ok(()) }
     }
 
-    /// Refuses the first writes of the queue while they have waited too long. Call this after all were sent that could be.
+    /// Refuses the first writes of the queue while they have waited too long. Call this after all
+    /// were sent that could be.
     #[inline]
     pub(crate) fn refuse_late_writes(&mut self) {
         while let Some((seq, first)) = self.first_waiting() {
@@ -152,7 +161,8 @@ impl PendingRequests {
             if !is_late || first.in_doubt || first.is_urgent() {
                 return;
             }
-            // A write that waits for the lost answer to a dropped one is in an outage, and keeps its whole time.
+            // A write that waits for the lost answer to a dropped one is in an outage, and keeps
+            // its whole time.
             if self.window.last_success <= Some(first.since) && self.low_water_mark(seq).is_none() {
                 return;
             }
@@ -163,7 +173,8 @@ impl PendingRequests {
         self.window.is_overloaded &= self.to_send.first().is_some();
     }
 
-    /// Pauses for a write that has met a full log. Of the writes after it, those are refused that cannot wait for so long.
+    /// Pauses for a write that has met a full log. Of the writes after it, those are refused that
+    /// cannot wait for so long.
     pub(super) fn wait_for_room(&mut self, seq: u64, full: &Refusal) {
         if self.to_send.pause_until().is_some() {
             return;

@@ -1,5 +1,5 @@
-//! Pending reads. Each one waits for a read-index request to the leader, for its answer, and until that
-//! index is applied.
+//! Pending reads. Each one waits for a read-index request to the leader, for its answer, and until
+//! that index is applied.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -17,12 +17,12 @@ use crate::types::{Asker, Error, Index, Instant, RangeQuery};
 /// The largest number of open read-index requests.
 const MAX_ASKED: usize = 64;
 
-/// While fewer requests are open, the next one follows after [`READ_GATHERING`]. At that pace, a round trip of 32 ms would reach
-/// [`MAX_ASKED`].
+/// While fewer requests are open, the next one follows after [`READ_GATHERING`]. At that pace, a
+/// round trip of 32 ms would reach [`MAX_ASKED`].
 const MAX_ASKED_QUICKLY: usize = 8;
 
-/// The longest time that reads wait for the answers to open requests. Only this has a timer: one for the short pause would wake a busy
-/// node so often that it answers fewer reads.
+/// The longest time that reads wait for the answers to open requests. Only this has a timer: one
+/// for the short pause would wake a busy node so often that it answers fewer reads.
 const LONGEST_GATHERING: Duration = Duration::from_millis(4);
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -101,8 +101,9 @@ impl Reads {
         self.waiting.extend(self.asked.drain(..).flat_map(|(_, reads)| reads));
     }
 
-    /// Asks again for the reads that wait for their index. A former leader may have vouched for entries that the present one lacks,
-    /// and without further writes that index would never be reached.
+    /// Asks again for the reads that wait for their index. A former leader may have vouched for
+    /// entries that the present one lacks, and without further writes that index would never be
+    /// reached.
     pub(super) fn repeat_granted(&mut self) {
         if !self.granted.is_empty() && is(Mutant::GrantedReadIsKept) {
             return;
@@ -126,11 +127,17 @@ impl Reads {
         !self.waiting.is_empty()
     }
 
-    /// Returns the number of a new read-index request for all waiting reads, and whether a lease is enough.
+    /// Returns the number of a new read-index request for all waiting reads, and whether a lease is
+    /// enough.
     pub(super) fn take_read_index_request(&mut self, now: Instant) -> Option<(u64, bool)> {
-        let pause = if self.asked.len() < MAX_ASKED_QUICKLY { READ_GATHERING } else { LONGEST_GATHERING };
+        let pause =
+            if self.asked.len() < MAX_ASKED_QUICKLY { READ_GATHERING } else { LONGEST_GATHERING };
         let gathers = self.gathers_since.is_some_and(|since| now < since + pause);
-        if self.waiting.is_empty() || gathers || self.asked.len() >= MAX_ASKED || self.again_at.is_some() {
+        if self.waiting.is_empty()
+            || gathers
+            || self.asked.len() >= MAX_ASKED
+            || self.again_at.is_some()
+        {
             return None;
         }
         // Numbers are unique, so a late answer to an earlier request does not match.
@@ -141,8 +148,8 @@ impl Reads {
         Some((self.questions, by_lease))
     }
 
-    /// The leader has answered a request. Without an index it does not lead, and the next request is sent
-    /// after `again_at`.
+    /// The leader has answered a request. Without an index it does not lead, and the next request
+    /// is sent after `again_at`.
     pub(super) fn answered(&mut self, question: u64, index: Option<Index>, again_at: Instant) {
         let mut asked = self.asked.extract_if(.., |(asked, _)| *asked == question).next();
         if asked.is_none() && is(Mutant::AnyAnswerToAnyQuestion) {
@@ -174,7 +181,8 @@ impl Reads {
 
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
     pub(super) fn take_granted(&mut self, applied: Index) -> Vec<(Asker, Wanted)> {
-        // A faulty leader may send an index that is never reached. Other reads must not wait for that one.
+        // A faulty leader may send an index that is never reached. Other reads must not wait for
+        // that one.
         let is_ready = |(index, _): &mut (Index, _)| {
             let is_applied = *index <= applied;
             mutate!(is_applied, ReadBeforeApplied => true);
@@ -191,7 +199,9 @@ impl Reads {
         let mut ended = Vec::new();
         for reads in [&mut self.waiting].into_iter().chain(asked).chain(granted) {
             ended.extend(
-                reads.extract_if(.., |read| ends(read.deadline)).map(|read| (read.ticket, read.what)),
+                reads
+                    .extract_if(.., |read| ends(read.deadline))
+                    .map(|read| (read.ticket, read.what)),
             );
         }
         self.granted.retain(|(_, reads)| !reads.is_empty());
@@ -224,11 +234,21 @@ mod tests {
         );
         reads.push(read(2));
         assert_eq!(reads.take_read_index_request(Instant::ZERO + READ_GATHERING / 2), None);
-        assert_eq!(reads.again_at(), Some(Instant::ZERO + LONGEST_GATHERING), "the short pause has no timer");
+        assert_eq!(
+            reads.again_at(),
+            Some(Instant::ZERO + LONGEST_GATHERING),
+            "the short pause has no timer"
+        );
         assert_eq!(reads.take_read_index_request(later), Some((2, false)));
         // An answer serves only the reads of its request.
         reads.answered(1, Some(Index(5)), later);
-        assert!(reads.take_granted(Index(5)).into_iter().map(|(ticket, _)| ticket).eq([Asker::Client(1)]));
+        assert!(
+            reads
+                .take_granted(Index(5))
+                .into_iter()
+                .map(|(ticket, _)| ticket)
+                .eq([Asker::Client(1)])
+        );
     }
 
     #[test]

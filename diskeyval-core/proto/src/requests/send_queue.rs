@@ -1,7 +1,8 @@
 //! The writes that have to be sent to the leader.
 //!
-//! Writes leave in the order of their numbers. A rejected write returns to its place, and the queue pauses. The one exception to
-//! the order is the renewal of a lease: a renewal changes no key, and the lease would end if the renewal waited.
+//! Writes leave in the order of their numbers. A rejected write returns to its place, and the queue
+//! pauses. The one exception to the order is the renewal of a lease: a renewal changes no key, and
+//! the lease would end if the renewal waited.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -40,7 +41,11 @@ impl SendQueue {
     /// Returns the next write, unless the queue pauses. The write may have ended meanwhile.
     #[inline]
     pub(super) fn first(&self) -> Option<u64> {
-        self.renewals.front().or_else(|| self.writes.front()).copied().filter(|_| self.pause_until.is_none())
+        self.renewals
+            .front()
+            .or_else(|| self.writes.front())
+            .copied()
+            .filter(|_| self.pause_until.is_none())
     }
 
     /// Removes and returns the next write.
@@ -54,7 +59,8 @@ impl SendQueue {
         self.writes.range(self.writes.partition_point(|other| *other <= seq)..).copied()
     }
 
-    /// Removes all writes, and ends the pause. The caller adds the writes that have to be sent again.
+    /// Removes all writes, and ends the pause. The caller adds the writes that have to be sent
+    /// again.
     pub(super) fn clear(&mut self) {
         self.renewals.clear();
         self.writes.clear();

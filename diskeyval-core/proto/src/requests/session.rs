@@ -1,4 +1,5 @@
-//! The session in which a node or client numbers its writes: when it is requested, opened and ended.
+//! The session in which a node or client numbers its writes: when it is requested, opened and
+//! ended.
 
 use alloc::vec::Vec;
 
@@ -26,8 +27,8 @@ impl PendingRequests {
         due
     }
 
-    /// The leader cannot open a session now. If the log or a disk is full, the writes that wait for the
-    /// session are refused as well.
+    /// The leader cannot open a session now. If the log or a disk is full, the writes that wait for
+    /// the session are refused as well.
     pub(crate) fn session_rejected(&mut self, why: WriteRejection) {
         if !matches!(self.session, Session::Wanted { .. }) {
             // An earlier request has opened the session, and writes were already sent in it.
@@ -61,9 +62,9 @@ impl PendingRequests {
         }
     }
 
-    /// A session was opened for another process with this node id. A delayed request of a former process
-    /// can cause this after this process got its own session, which has then ended. So a new one is
-    /// requested.
+    /// A session was opened for another process with this node id. A delayed request of a former
+    /// process can cause this after this process got its own session, which has then ended. So a
+    /// new one is requested.
     pub(crate) fn session_replaced(&mut self) {
         if matches!(self.session, Session::Open(_)) {
             self.session_ended();
@@ -71,9 +72,9 @@ impl PendingRequests {
         }
     }
 
-    /// The session of this process has ended, so writes in it no longer take effect: the node was removed,
-    /// or another process with its id got a session. Writes that were applied in it are already answered.
-    /// The others wait for the next session.
+    /// The session of this process has ended, so writes in it no longer take effect: the node was
+    /// removed, or another process with its id got a session. Writes that were applied in it are
+    /// already answered. The others wait for the next session.
     pub(crate) fn session_ended(&mut self) {
         if is(Mutant::EndedSessionKept) {
             return;
@@ -91,8 +92,8 @@ impl PendingRequests {
         }
     }
 
-    /// The session has ended, and nobody knows which of the writes that were sent have had an effect before. The others wait
-    /// for the next session.
+    /// The session has ended, and nobody knows which of the writes that were sent have had an
+    /// effect before. The others wait for the next session.
     pub(crate) fn session_lost(&mut self) {
         for seq in self.sequence_numbers() {
             let is_in_doubt = self.pending(seq).is_some_and(|write| write.sent || write.in_doubt);

@@ -1,12 +1,16 @@
-//! A write that was dropped, or has ended as unknown, never takes effect after a later write or release of the program.
+//! A write that was dropped, or has ended as unknown, never takes effect after a later write or
+//! release of the program.
 //!
-//! Sending in order is not enough, since a copy of such an *unsettled* write can still be on its way to a former leader. But each
-//! write carries a low-water mark, and once the write is applied, no number below the mark has any effect.
+//! Sending in order is not enough, since a copy of such an *unsettled* write can still be on its
+//! way to a former leader. But each write carries a low-water mark, and once the write is applied,
+//! no number below the mark has any effect.
 //!
-//! 1. A write is sent only when each earlier unsettled write has got its result, or lies below the mark.
-//! 2. The mark is the first pending write. A dropped write stays pending, so the next write waits for its result.
-//! 3. Dropped writes in a row do not wait for each other while the leader takes writes: the mark of each lies above the ones before.
-//!    If a later one is applied first, the earlier one is skipped.
+//! 1. A write is sent only when each earlier unsettled write has got its result, or lies below the
+//!    mark.
+//! 2. The mark is the first pending write. A dropped write stays pending, so the next write waits
+//!    for its result.
+//! 3. Dropped writes in a row do not wait for each other while the leader takes writes: the mark of
+//!    each lies above the ones before. If a later one is applied first, the earlier one is skipped.
 
 use alloc::vec::Vec;
 
@@ -15,7 +19,8 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Asker, Doubt, Error, Refusal, Ticket, WriteResult};
 
 impl PendingWrite {
-    /// Returns `true` for a write of the program. The clients of a node keep the order of their own writes.
+    /// Returns `true` for a write of the program. The clients of a node keep the order of their own
+    /// writes.
     fn is_of_program(&self) -> bool {
         matches!(self.purpose, Purpose::Asked(Asker::Program(_)))
     }
@@ -42,7 +47,12 @@ impl PendingRequests {
     }
 
     /// Notes the end of a write. The low-water mark has moved on already.
-    pub(super) fn note_end(&mut self, seq: u64, write: &PendingWrite, result: &Result<WriteResult, Error>) {
+    pub(super) fn note_end(
+        &mut self,
+        seq: u64,
+        write: &PendingWrite,
+        result: &Result<WriteResult, Error>,
+    ) {
         if !self.unsettled.is_empty() {
             self.unsettled.remove(&seq);
         }
@@ -54,7 +64,8 @@ impl PendingRequests {
         }
     }
 
-    /// Returns the low-water mark for the first write of the queue, or `None` if the write has to wait.
+    /// Returns the low-water mark for the first write of the queue, or `None` if the write has to
+    /// wait.
     #[inline]
     pub(super) fn low_water_mark(&mut self, seq: u64) -> Option<u64> {
         if self.unsettled.is_empty() { Some(self.floor) } else { self.mark_above_unsettled(seq) }
@@ -79,7 +90,8 @@ impl PendingRequests {
         (!waits).then_some(mark)
     }
 
-    /// Ends a dropped write if the mark of a later write lies above it. The cluster keeps no result for such a write.
+    /// Ends a dropped write if the mark of a later write lies above it. The cluster keeps no result
+    /// for such a write.
     pub(crate) fn end_if_skipped(&mut self, seq: u64) {
         if seq < self.highest_mark {
             let why = "the write was dropped, and a later one has been sent".into();
@@ -87,8 +99,8 @@ impl PendingRequests {
         }
     }
 
-    /// The leader takes no writes, not even this one, which has to be sent again. The writes that wait for it are refused as if
-    /// they had been sent.
+    /// The leader takes no writes, not even this one, which has to be sent again. The writes that
+    /// wait for it are refused as if they had been sent.
     pub(super) fn refuse_writes_after(
         &mut self,
         seq: u64,
@@ -141,11 +153,19 @@ mod tests {
         assert_eq!(sent(&mut requests), None);
         requests.decided(1, 1, Decision::First(WriteResult::Command(Outcome::Set { revision: 5 })));
         requests.wake(at(2));
-        assert_eq!(sent(&mut requests), Some((3, 3)), "a late copy of the write 2 is below its mark");
+        assert_eq!(
+            sent(&mut requests),
+            Some((3, 3)),
+            "a late copy of the write 2 is below its mark"
+        );
     }
 
     fn apply(requests: &mut PendingRequests, seq: u64) {
-        requests.decided(1, seq, Decision::First(WriteResult::Command(Outcome::Set { revision: seq })));
+        requests.decided(
+            1,
+            seq,
+            Decision::First(WriteResult::Command(Outcome::Set { revision: seq })),
+        );
     }
 
     /// Returns four writes that are not sent yet.
@@ -169,7 +189,10 @@ mod tests {
         let mut requests = with_dropped(&[1, 2, 3, 4]);
         assert_eq!([(); 2].map(|()| sent(&mut requests)), [Some((1, 1)), None]);
         apply(&mut requests, 1);
-        assert_eq!([(); 3].map(|()| sent(&mut requests)), [Some((2, 2)), Some((3, 3)), Some((4, 4))]);
+        assert_eq!(
+            [(); 3].map(|()| sent(&mut requests)),
+            [Some((2, 2)), Some((3, 3)), Some((4, 4))]
+        );
         requests.refused(2, 1, WriteRejection::NotLeader);
         apply(&mut requests, 3);
         requests.session_ended();

@@ -1,7 +1,7 @@
 //! The largest keys, values and writes.
 //!
-//! Sizes are checked before a write enters the log, and never when it is applied: the limits are options of
-//! each node, and all nodes have to apply an entry alike.
+//! Sizes are checked before a write enters the log, and never when it is applied: the limits are
+//! options of each node, and all nodes have to apply an entry alike.
 
 use bytes::Bytes;
 
@@ -29,9 +29,12 @@ pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refus
         }
         Content::Batch(operations) => operations,
     };
-    // No key or value is longer than the batch that contains it, so a small batch need not be decoded. That
-    // does not hold from level three on: a patch of a few bytes can describe a large value.
-    if operations.bytes.len() <= limits.max_key.min(limits.max_value) && operations.level < Level::Three {
+    // No key or value is longer than the batch that contains it, so a small batch need not be
+    // decoded. That does not hold from level three on: a patch of a few bytes can describe a large
+    // value.
+    if operations.bytes.len() <= limits.max_key.min(limits.max_value)
+        && operations.level < Level::Three
+    {
         return Ok(());
     }
     // As large as the largest compare-and-set, for which every buffer has room.
@@ -57,8 +60,13 @@ pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refus
     Ok(())
 }
 
-/// Returns an error if a bound of a range is too long. The longest one that is useful comes right after the longest key.
-pub(crate) fn check_bounds(start: &Bytes, end: Option<&Bytes>, limits: &Limits) -> Result<(), Refusal> {
+/// Returns an error if a bound of a range is too long. The longest one that is useful comes right
+/// after the longest key.
+pub(crate) fn check_bounds(
+    start: &Bytes,
+    end: Option<&Bytes>,
+    limits: &Limits,
+) -> Result<(), Refusal> {
     check_part("bound of a range", start.len().max(end.map_or(0, Bytes::len)), limits.max_key + 1)
 }
 

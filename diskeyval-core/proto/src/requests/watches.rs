@@ -38,7 +38,8 @@ pub(crate) struct Watches {
     new: Vec<Asker>,
     /// The others were compared with every update up to this revision.
     compared: u64,
-    /// The watches that began after the revision of this node. Either the node lags, or the cluster was rolled back.
+    /// The watches that began after the revision of this node. Either the node lags, or the cluster
+    /// was rolled back.
     ahead: BTreeSet<Asker>,
     /// Those of them for which a linearizable read is in progress.
     checked: Option<BTreeSet<Asker>>,
@@ -121,14 +122,17 @@ impl Watches {
         let mut answers = Vec::new();
         for ticket in mem::take(&mut self.new) {
             answers.extend(self.take_gap(ticket, 0, kv));
-            if let Some(watch) = self.waiting.get(&ticket).filter(|watch| watch.after.revision() < compared) {
+            if let Some(watch) =
+                self.waiting.get(&ticket).filter(|watch| watch.after.revision() < compared)
+            {
                 late.insert(&watch.range, ticket);
                 (count, from) = (count + 1, from.min(watch.after.revision()));
             }
         }
         if !self.history.reaches_back_to(compared) {
             let all: Vec<Asker> = self.waiting.keys().copied().collect();
-            answers.extend(all.into_iter().filter_map(|ticket| self.take_gap(ticket, compared, kv)));
+            answers
+                .extend(all.into_iter().filter_map(|ticket| self.take_gap(ticket, compared, kv)));
         }
         // The new watches catch up together, and then all go on together.
         let mut found = BTreeMap::new();
@@ -154,7 +158,8 @@ impl Watches {
         Some((ticket, Watched::Gap { view: kv.view() }))
     }
 
-    /// Adds the updates after one revision and up to another to the answers of so many watches. Returns the steps that this has taken.
+    /// Adds the updates after one revision and up to another to the answers of so many watches.
+    /// Returns the steps that this has taken.
     fn search(
         &self,
         index: &RangeIndex<Asker>,
@@ -186,10 +191,12 @@ impl Watches {
         steps
     }
 
-    /// Removes the watches whose time is over. Each has seen everything up to the position that is returned with it.
+    /// Removes the watches whose time is over. Each has seen everything up to the position that is
+    /// returned with it.
     pub(crate) fn expire(&mut self, now: Instant, kv: &Machine) -> Vec<(Asker, Watched)> {
         let mut answers = Vec::new();
-        while let Some((_, ticket)) = self.deadlines.first().copied().filter(|(deadline, _)| *deadline <= now)
+        while let Some((_, ticket)) =
+            self.deadlines.first().copied().filter(|(deadline, _)| *deadline <= now)
         {
             let watch = self.remove(ticket);
             answers.extend(watch.map(|watch| (ticket, watch.nothing(kv))));
@@ -207,12 +214,16 @@ impl Watches {
         is_due
     }
 
-    /// Takes the revision that this read has found, unless it has failed. Removes and returns the watches that are still ahead.
+    /// Takes the revision that this read has found, unless it has failed. Removes and returns the
+    /// watches that are still ahead.
     pub(crate) fn end_check(&mut self, latest: Option<u64>) -> Vec<Asker> {
-        let Some((mut checked, latest)) = self.checked.take().zip(latest) else { return Vec::new() };
+        let Some((mut checked, latest)) = self.checked.take().zip(latest) else {
+            return Vec::new();
+        };
         self.ahead.retain(|ticket| !checked.contains(ticket));
-        checked
-            .retain(|ticket| self.waiting.get(ticket).is_some_and(|watch| watch.after.revision() > latest));
+        checked.retain(|ticket| {
+            self.waiting.get(ticket).is_some_and(|watch| watch.after.revision() > latest)
+        });
         checked.into_iter().filter(|ticket| self.remove(*ticket).is_some()).collect()
     }
 
@@ -240,7 +251,8 @@ impl Found {
 }
 
 impl PendingWatch {
-    /// Returns `true` if updates are missing. The watch was compared with all updates up to `seen` before, so only later ones matter.
+    /// Returns `true` if updates are missing. The watch was compared with all updates up to `seen`
+    /// before, so only later ones matter.
     fn has_gap(&self, seen: u64, history: &History, kv: &Machine) -> bool {
         let is_elsewhere = self.after.cluster().is_some_and(|other| Some(other) != kv.cluster());
         mutate!(is_elsewhere, PositionWithoutCluster => false);
@@ -253,7 +265,9 @@ impl PendingWatch {
     /// The answer of a watch that was compared with every update, and has found none.
     fn nothing(&self, kv: &Machine) -> Watched {
         let position = match kv.cluster() {
-            Some(cluster) => Position::new(Some(cluster), self.after.revision().max(kv.applied().0)),
+            Some(cluster) => {
+                Position::new(Some(cluster), self.after.revision().max(kv.applied().0))
+            }
             None => self.after,
         };
         Watched::Updates { updates: Vec::new(), position }
@@ -276,14 +290,18 @@ mod tests {
             }
         }
         for after in 0..5 {
-            let watch =
-                PendingWatch { range: KeyRange::prefix("k"), after: after.into(), deadline: Instant::ZERO };
+            let watch = PendingWatch {
+                range: KeyRange::prefix("k"),
+                after: after.into(),
+                deadline: Instant::ZERO,
+            };
             watches.add(Asker::Client(after), watch, Index(4));
         }
         let mut found = BTreeMap::new();
         watches.search(&watches.index, 5, (0, 4), &mut found);
-        let answers =
-            found.values().map(|found| (found.updates[0].revision, found.updates.len(), found.full_at));
+        let answers = found
+            .values()
+            .map(|found| (found.updates[0].revision, found.updates.len(), found.full_at));
         assert!(answers.eq([(1, 2, Some(1)), (3, 1, Some(3)), (3, 1, Some(3)), (4, 1, None)]));
     }
 }

@@ -32,7 +32,8 @@ impl Disk {
         let Disk { directory, waiting, full, .. } = self;
         let mut perform = |op, what: DiskOp| {
             let makes = matches!(what, DiskOp::Create { .. });
-            let result = if makes && *full { Err(DiskError::Full) } else { directory.perform(&what) };
+            let result =
+                if makes && *full { Err(DiskError::Full) } else { directory.perform(&what) };
             Input::Disk { op, result }
         };
         waiting.drain(..).map(|(op, what)| perform(op, what)).collect()
@@ -58,14 +59,15 @@ impl Disk {
         self.held = true;
     }
 
-    /// Performs the delayed operations. Returns their results and the records that this makes durable.
+    /// Performs the delayed operations. Returns their results and the records that this makes
+    /// durable.
     pub(super) fn release(&mut self, durable: u64) -> (String, Vec<Input>) {
         self.held = false;
         (self.names_after(durable), self.perform())
     }
 
-    /// Drops the delayed operations because the node has crashed. Returns the lost records, if there are
-    /// any.
+    /// Drops the delayed operations because the node has crashed. Returns the lost records, if
+    /// there are any.
     pub(super) fn crash(&mut self, durable: u64) -> Option<String> {
         let lost = self.names_after(durable);
         self.held = false;

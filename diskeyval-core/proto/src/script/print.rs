@@ -53,7 +53,9 @@ pub(super) fn answer(answer: &Answer) -> String {
         Answer::LookedUp(Ok(found)) => format!("{} keys", found.keys.len()),
         Answer::Journal(Ok(page)) => format!("{} steps", page.steps.len()),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
-        Answer::Scanned(Ok(page)) => format!("{} pairs at revision {}", page.pairs.len(), page.revision),
+        Answer::Scanned(Ok(page)) => {
+            format!("{} pairs at revision {}", page.pairs.len(), page.revision)
+        }
         Answer::Backup(Ok(backup)) => format!("a backup of revision {}", backup.revision()),
         Answer::Watched(Ok(Watched::Updates { updates, position })) => {
             format!("{} updates up to {position}", updates.len())
@@ -68,14 +70,17 @@ pub(super) fn answer(answer: &Answer) -> String {
         Answer::MembersChanged(Err(error)) => error.to_string(),
         Answer::Recovered(Ok(found)) => {
             let Recovery { committed, kept, revision, seen, .. } = found;
-            let told = format!("recovered up to {kept} (committed {committed}), goes on at {revision}");
+            let told =
+                format!("recovered up to {kept} (committed {committed}), goes on at {revision}");
             let left_out = found.left_out.iter().map(|damage| format!("; {damage}"));
             let told = left_out.fold(told, |told, damage| told + &damage);
             if seen > kept { format!("{told}; entries up to {seen} are lost") } else { told }
         }
         Answer::Recovered(Err(error)) => error.to_string(),
         Answer::Discovered => "discovered".into(),
-        Answer::Initialized(Ok(is_new)) => if *is_new { "initialized" } else { "a cluster exists" }.into(),
+        Answer::Initialized(Ok(is_new)) => {
+            if *is_new { "initialized" } else { "a cluster exists" }.into()
+        }
         Answer::Initialized(Err(error)) => error.to_string(),
         Answer::LinksRenewed => "links renewed".into(),
         Answer::Stopped => "stopped".into(),
@@ -85,8 +90,10 @@ pub(super) fn answer(answer: &Answer) -> String {
 pub(super) fn event(event: &Event) -> Option<String> {
     match event {
         Event::Change(change) => {
-            let value =
-                change.value.as_ref().map_or_else(|| "deleted".into(), |value| format!("= {}", text(value)));
+            let value = change
+                .value
+                .as_ref()
+                .map_or_else(|| "deleted".into(), |value| format!("= {}", text(value)));
             Some(format!("change {} {value} (revision {})", text(&change.key), change.revision))
         }
         Event::Leader { leader: Some(leader), term } => Some(format!("follows {leader} t{term}")),
@@ -94,14 +101,16 @@ pub(super) fn event(event: &Event) -> Option<String> {
         Event::Resync { revision } => Some(format!("resyncs at revision {revision}")),
         Event::Rotten(damage) => Some(format!("repairs: {damage}")),
         Event::Damaged(damage) => Some(format!("is damaged: {damage}")),
-        Event::DiskFull { node, is_full: true } => Some(format!("learns that the disk of {node} is full")),
+        Event::DiskFull { node, is_full: true } => {
+            Some(format!("learns that the disk of {node} is full"))
+        }
         Event::DiskFull { node, is_full: false } => {
             Some(format!("learns that the disk of {node} has room again"))
         }
         Event::PeerDamaged { peer } => Some(format!("links to {peer}, which has damaged files")),
-        Event::BegunAnew { set_aside, under } => {
-            Some(format!("resets its storage, with {set_aside} files quarantined under {under:016x}"))
-        }
+        Event::BegunAnew { set_aside, under } => Some(format!(
+            "resets its storage, with {set_aside} files quarantined under {under:016x}"
+        )),
         Event::QuotaRaised { used, default, quota } => {
             Some(format!("has {used} bytes, and raises its quota from {default} to {quota}"))
         }

@@ -115,11 +115,12 @@ impl World {
     }
 
     pub(super) fn set_protocol(&mut self, node: &str, highest: &str) {
-        self.node(node).highest_protocol = (highest != "-").then(|| highest.parse().expect("a version"));
+        self.node(node).highest_protocol =
+            (highest != "-").then(|| highest.parse().expect("a version"));
     }
 
-    /// Adds another process with the node id of an existing one. It has no data, and other nodes do not
-    /// dial it.
+    /// Adds another process with the node id of an existing one. It has no data, and other nodes do
+    /// not dial it.
     pub(super) fn twin(&mut self, name: &str) {
         let twin = Node { members: self.node(name).members.clone(), port: 1, ..Node::default() };
         self.add(&format!("{name}{TWIN}"), twin);
@@ -198,7 +199,9 @@ impl World {
         for _ in 0..2_000 {
             let leader = NodeId::new(name).expect("a good name");
             let follows = |node: &Node| match &self.engines.nodes[node.at].engine {
-                Some(engine) if !node.frozen => engine.leader() == Some(&leader) && engine.is_member(),
+                Some(engine) if !node.frozen => {
+                    engine.leader() == Some(&leader) && engine.is_member()
+                }
                 _ => true,
             };
             if self.nodes.values().all(follows) {
@@ -210,14 +213,16 @@ impl World {
         panic!("{name} was not elected; choose another, or other seeds");
     }
 
-    /// Delivers messages and runs turns until nothing more happens. The clock moves only as far as postponed commit
-    /// messages require.
+    /// Delivers messages and runs turns until nothing more happens. The clock moves only as far as
+    /// postponed commit messages require.
     pub(super) fn run(&mut self) {
         loop {
             self.exchange();
             let next = self.nodes.iter().find_map(|(name, node)| {
-                let engine = self.engines.nodes[node.at].engine.as_ref().filter(|_| !node.frozen)?;
-                let deadline = engine.deadline().filter(|deadline| deadline.why == Timer::Commit)?;
+                let engine =
+                    self.engines.nodes[node.at].engine.as_ref().filter(|_| !node.frozen)?;
+                let deadline =
+                    engine.deadline().filter(|deadline| deadline.why == Timer::Commit)?;
                 Some((name.clone(), deadline.at))
             });
             let Some((name, at)) = next else { return };
@@ -263,13 +268,14 @@ impl World {
         let inputs = self.engines.nodes[at].inbox.clone();
         let effects = self.engines.turn(at);
         if let Some(engine) = &self.engines.nodes[at].engine {
-            let Node { disk, recorder, rules, .. } = self.nodes.get_mut(name).expect("it has taken a turn");
+            let Node { disk, recorder, rules, .. } =
+                self.nodes.get_mut(name).expect("it has taken a turn");
             let (records, last) = engine.journal();
             disk.note(records, last);
             rules.turn(self.engines.now, &inputs, &effects, engine);
-            recorder
-                .iter_mut()
-                .for_each(|(recorder, _)| recorder.turn(self.engines.now, &inputs, &effects, engine));
+            recorder.iter_mut().for_each(|(recorder, _)| {
+                recorder.turn(self.engines.now, &inputs, &effects, engine)
+            });
         }
         self.check_rules(name);
         for effect in effects {

@@ -8,10 +8,11 @@ use core::{fmt, mem, slice};
 
 use super::SmallSet;
 
-/// A map with a few entries. It behaves like a `BTreeMap`, and so iterates in the order of the keys.
+/// A map with a few entries. It behaves like a `BTreeMap`, and so iterates in the order of the
+/// keys.
 ///
-/// The keys have a list of their own, so that all maps with one type of key share the code that searches
-/// them.
+/// The keys have a list of their own, so that all maps with one type of key share the code that
+/// searches them.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct SmallMap<K, V> {
     keys: SmallSet<K>,

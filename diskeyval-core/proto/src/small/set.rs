@@ -43,8 +43,8 @@ impl<T: Ord> SmallSet<T> {
         self.0.binary_search_by(|other| other.borrow().cmp(item))
     }
 
-    /// Returns the position of an item. A test for equality is cheaper than a comparison, so short lists are
-    /// walked.
+    /// Returns the position of an item. A test for equality is cheaper than a comparison, so short
+    /// lists are walked.
     #[inline(always)]
     pub(super) fn position<Q: Ord + ?Sized>(&self, item: &Q) -> Option<usize>
     where

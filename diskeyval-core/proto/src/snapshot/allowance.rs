@@ -1,6 +1,6 @@
-//! Limits the bytes of snapshots that one turn of the engine sends, to all receivers together. The rest waits
-//! for the next turn, which follows at once. So heartbeats and answers pass in between, and the throughput is
-//! not limited.
+//! Limits the bytes of snapshots that one turn of the engine sends, to all receivers together. The
+//! rest waits for the next turn, which follows at once. So heartbeats and answers pass in between,
+//! and the throughput is not limited.
 
 use bytes::Bytes;
 
@@ -32,8 +32,8 @@ impl Allowance {
         self.has_deferred_work = false;
     }
 
-    /// Returns `true` if this turn may send another chunk, and otherwise makes the next turn due at once.
-    /// Call it only if a chunk is ready to be sent.
+    /// Returns `true` if this turn may send another chunk, and otherwise makes the next turn due at
+    /// once. Call it only if a chunk is ready to be sent.
     pub(crate) fn may_send_or_defer(&mut self) -> bool {
         if self.bytes_left == 0 {
             self.has_deferred_work = true;
@@ -45,9 +45,13 @@ impl Allowance {
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
     }
 
-    /// Encodes the next bytes of a state, and charges them to the allowance. A key costs time to encode even
-    /// if it is short, so each is charged a fixed `OVERHEAD` on top of its bytes.
-    pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
+    /// Encodes the next bytes of a state, and charges them to the allowance. A key costs time to
+    /// encode even if it is short, so each is charged a fixed `OVERHEAD` on top of its bytes.
+    pub(crate) fn encode(
+        &mut self,
+        encoder: &mut Encoder,
+        max_bytes: usize,
+    ) -> Result<Bytes, Corrupted> {
         let pairs_before = encoder.pairs_encoded();
         let bytes = encoder.next(max_bytes)?;
         self.spend(bytes.len() + (encoder.pairs_encoded() - pairs_before) * state_bytes::OVERHEAD);

@@ -1,13 +1,13 @@
-//! Snapshots of this node's own state: when one is due, how it is written, and how the log is compacted
-//! afterwards.
+//! Snapshots of this node's own state: when one is due, how it is written, and how the log is
+//! compacted afterwards.
 //!
-//! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a frozen clone
-//! of the state is written in parts, at most one per turn, so that commits continue.
+//! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a
+//! frozen clone of the state is written in parts, at most one per turn, so that commits continue.
 //!
-//! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for that, which
-//! is free. A node with a disk needs none, since its files keep the entries. It keeps a tail of them in
-//! memory. It also repairs corrupted files from memory, so a repair stops the early release, and begins with
-//! a snapshot.
+//! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for
+//! that, which is free. A node with a disk needs none, since its files keep the entries. It keeps a
+//! tail of them in memory. It also repairs corrupted files from memory, so a repair stops the early
+//! release, and begins with a snapshot.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -24,11 +24,12 @@ use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, 
 /// The largest part of a snapshot that one turn writes, in bytes.
 const MAX_SLICE_BYTES: usize = 256 << 10;
 
-/// The number of log entries that one turn removes. Freeing hundreds of thousands at once would take longer
-/// than a commit.
+/// The number of log entries that one turn removes. Freeing hundreds of thousands at once would
+/// take longer than a commit.
 const MAX_RELEASED_PER_TURN: u64 = 4096;
 
-/// The number of bytes of keys and values that a replay touches in about the time that one byte of log takes.
+/// The number of bytes of keys and values that a replay touches in about the time that one byte of
+/// log takes.
 const TOUCHED_PER_LOG_BYTE: u64 = 16;
 
 /// The pause after a snapshot for which the disk had no room.
@@ -36,21 +37,21 @@ const FULL_DISK_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Compaction {
-    /// A snapshot is due when the log has grown by more than these bytes since the last one, and by more than
-    /// `snapshot_bytes`.
+    /// A snapshot is due when the log has grown by more than these bytes since the last one, and by
+    /// more than `snapshot_bytes`.
     compact_every: u64,
     /// The limit of the log.
     max_log_bytes: usize,
-    /// The part of the log that stays in memory, so that followers that lag slightly, or were briefly away,
-    /// need no snapshot.
+    /// The part of the log that stays in memory, so that followers that lag slightly, or were
+    /// briefly away, need no snapshot.
     tail_bytes: u64,
-    /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become
-    /// full.
+    /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would
+    /// become full.
     long_log_bytes: usize,
     /// The voters in the applied state. `stagger` compares them to notice a change.
     voters: Vec<NodeId>,
-    /// The total bytes of applied entries at which this voter's next staggered snapshot is due. `None` unless
-    /// this node has a disk and is one of several voters.
+    /// The total bytes of applied entries at which this voter's next staggered snapshot is due.
+    /// `None` unless this node has a disk and is one of several voters.
     pub(super) turn_at: Option<u64>,
     /// The size of the last snapshot that was written to the disk.
     snapshot_bytes: u64,
@@ -66,8 +67,8 @@ pub(super) struct Compaction {
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
-    /// The log up to this index can leave the memory, since every member holds it. The next snapshot clears
-    /// it.
+    /// The log up to this index can leave the memory, since every member holds it. The next
+    /// snapshot clears it.
     replicated: Option<Index>,
     /// The next turn continues to compact.
     is_releasing: bool,
@@ -127,8 +128,8 @@ impl Compaction {
 
     /// Sets the sizes that follow from the limit of the log.
     pub(super) fn set_limits(&mut self, limits: &Limits) {
-        let tail_bytes =
-            (usize::try_from(self.compact_every).unwrap_or(usize::MAX) / 4).min(limits.log_bytes / 4);
+        let tail_bytes = (usize::try_from(self.compact_every).unwrap_or(usize::MAX) / 4)
+            .min(limits.log_bytes / 4);
         self.max_log_bytes = limits.log_bytes;
         self.tail_bytes = tail_bytes as u64;
         self.long_log_bytes = (limits.log_bytes / 2 + tail_bytes).min(nearly_full(limits));
@@ -146,8 +147,8 @@ impl Compaction {
         self.compact_every.max(self.snapshot_bytes).min(self.max_log_bytes as u64 / 2)
     }
 
-    /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes
-    /// of its node, and a commit need not wait for one slow voter.
+    /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows
+    /// the flushes of its node, and a commit need not wait for one slow voter.
     pub(super) fn stagger(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
         let voters = voters(kv);
         if voters == self.voters {
@@ -160,8 +161,8 @@ impl Compaction {
             return;
         }
         let rank = self.voters.iter().position(|id| id == own);
-        self.turn_at =
-            rank.map(|rank| raft.log().total_taken_bytes() + self.period() / count * (rank as u64 + 1));
+        self.turn_at = rank
+            .map(|rank| raft.log().total_taken_bytes() + self.period() / count * (rank as u64 + 1));
     }
 
     pub(super) fn ask(&mut self, ticket: Asker, min_index: Index, deadline: Instant) {
@@ -170,13 +171,15 @@ impl Compaction {
 
     /// Records that every member holds the log up to `up_to`.
     ///
-    /// A node with a disk keeps the tail before that entry: a replica that a rollout has removed returns with
-    /// its directory, and a snapshot would erase its history. No node can know whether such a replica is
-    /// away.
+    /// A node with a disk keeps the tail before that entry: a replica that a rollout has removed
+    /// returns with its directory, and a snapshot would erase its history. No node can know whether
+    /// such a replica is away.
     pub(super) fn shorten(&mut self, up_to: Index, raft: &Raft) {
         self.replicated = Some(match raft.storage() {
             StorageKind::Memory => up_to,
-            StorageKind::Disk => raft.log().tail_of(up_to.min(raft.log().last().index), self.tail_bytes),
+            StorageKind::Disk => {
+                raft.log().tail_of(up_to.min(raft.log().last().index), self.tail_bytes)
+            }
         });
     }
 
@@ -205,30 +208,39 @@ impl Compaction {
         let has_room = self.paused_until.is_none();
         mutate!(has_room, FullDiskIsTriedAtOnce => true);
         let has_new_entries = kv.applied() > self.durable.index;
-        let is_requested = self.open_requests.iter().any(|request| request.min_index > self.durable.index);
+        let is_requested =
+            self.open_requests.iter().any(|request| request.min_index > self.durable.index);
         let grown = raft.log().total_taken_bytes() - self.applied_bytes_at_start;
         let store = raft.store();
         let threshold = self.compact_every.max(self.snapshot_bytes);
         let is_needed_for_repair =
             store.is_repairing() && (store.needs_snapshot() || !raft.can_rewrite_log());
-        let is_due_for_store =
-            is_needed_for_repair || (store.wants_snapshot(threshold, kv.applied()) && has_new_entries);
+        let is_due_for_store = is_needed_for_repair
+            || (store.wants_snapshot(threshold, kv.applied()) && has_new_entries);
         // A log that stays for a follower is not shortened by one snapshot after the other.
-        let would_shorten_log =
-            has_new_entries && (!self.is_held_for_follower || grown > self.max_log_bytes as u64 / 4);
+        let would_shorten_log = has_new_entries
+            && (!self.is_held_for_follower || grown > self.max_log_bytes as u64 / 4);
         let is_long = raft.log().stored_bytes() > self.long_log_bytes && would_shorten_log;
         mutate!(is_long, LongLogIsLeft => false);
         // A memory-only snapshot writes nothing, and lets the log release what every member holds.
-        let is_free = self.replicated.is_some() && has_new_entries && raft.storage() == StorageKind::Memory;
-        let is_replay_costly =
-            kv.touched().saturating_sub(self.touched_bytes_at_start) / TOUCHED_PER_LOG_BYTE > threshold
-                && has_new_entries;
+        let is_free =
+            self.replicated.is_some() && has_new_entries && raft.storage() == StorageKind::Memory;
+        let is_replay_costly = kv.touched().saturating_sub(self.touched_bytes_at_start)
+            / TOUCHED_PER_LOG_BYTE
+            > threshold
+            && has_new_entries;
         mutate!(is_replay_costly, ReplayUnbounded => false);
         let has_grown = grown > threshold
-            || (self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at) && has_new_entries);
+            || (self.turn_at.is_some_and(|at| raft.log().total_taken_bytes() >= at)
+                && has_new_entries);
         is_idle
             && has_room
-            && (is_requested || is_due_for_store || has_grown || is_replay_costly || is_long || is_free)
+            && (is_requested
+                || is_due_for_store
+                || has_grown
+                || is_replay_costly
+                || is_long
+                || is_free)
     }
 
     /// Starts to write a snapshot, in place of one that is in progress.
@@ -241,8 +253,8 @@ impl Compaction {
     ) {
         let last = snapshot.last;
         self.applied_bytes_at_start = raft.log().total_taken_bytes();
-        // `turn_at` advances by whole periods, however late a burst of writes has made this snapshot.
-        // Otherwise bursts would bring the voters in step.
+        // `turn_at` advances by whole periods, however late a burst of writes has made this
+        // snapshot. Otherwise bursts would bring the voters in step.
         let horizon = self.applied_bytes_at_start + self.period() / 8;
         let period = self.period().max(1);
         if let Some(at) = &mut self.turn_at
@@ -271,15 +283,17 @@ impl Compaction {
         self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written)
     }
 
-    /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true`
-    /// in that case.
+    /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it.
+    /// Returns `true` in that case.
     pub(super) fn abandon_if_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
         let last = self.in_progress();
         // The same state may be written again to replace a corrupted file.
         let durable = raft.store().durable_snapshot().index;
-        let is_durable =
-            |last: EntryId| last.index < durable || (last.index == durable && !raft.store().needs_snapshot());
-        let is_lost = last.is_some_and(|last| !is_durable(last)) && !raft.store().is_writing_snapshot();
+        let is_durable = |last: EntryId| {
+            last.index < durable || (last.index == durable && !raft.store().needs_snapshot())
+        };
+        let is_lost =
+            last.is_some_and(|last| !is_durable(last)) && !raft.store().is_writing_snapshot();
         if is_lost {
             self.writing = None;
             self.written = None;
@@ -321,7 +335,12 @@ impl Compaction {
 
     /// Records that a snapshot has become durable, if one has, and answers the requests for it.
     #[inline(always)]
-    pub(super) fn record_durable(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
+    pub(super) fn record_durable(
+        &mut self,
+        raft: &mut Raft,
+        kv: &Machine,
+        requests: &mut PendingRequests,
+    ) {
         let durable = raft.store().durable_snapshot();
         if durable.index <= self.durable.index {
             // The same state may have been written again, in place of a corrupted file.

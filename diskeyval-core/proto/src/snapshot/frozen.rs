@@ -1,15 +1,15 @@
-//! The one frozen state that all snapshot transfers of a node share, to followers and observers alike. A
-//! frozen state is a clone of the state machine. It keeps the values alive that were replaced since, so one
-//! for each receiver would multiply the memory.
+//! The one frozen state that all snapshot transfers of a node share, to followers and observers
+//! alike. A frozen state is a clone of the state machine. It keeps the values alive that were
+//! replaced since, so one for each receiver would multiply the memory.
 //!
-//! 1. While a transfer runs, the log after its state stays (`catch_up.rs`), and each new receiver gets that
-//!    state, too.
-//! 2. Once that log is gone, or is larger than the state, running transfers may finish. But the next receiver
-//!    gets a new state, and all others begin again with it. So a slow receiver neither holds up nor taxes a
-//!    quick one.
+//! 1. While a transfer runs, the log after its state stays (`catch_up.rs`), and each new receiver
+//!    gets that state, too.
+//! 2. Once that log is gone, or is larger than the state, running transfers may finish. But the
+//!    next receiver gets a new state, and all others begin again with it. So a slow receiver
+//!    neither holds up nor taxes a quick one.
 //!
-//! Beginning again starves nobody. A transfer that is unfinished after a state's worth of writes is slower
-//! than the writes, and a new state costs it fewer bytes than that log.
+//! Beginning again starves nobody. A transfer that is unfinished after a state's worth of writes is
+//! slower than the writes, and a new state costs it fewer bytes than that log.
 
 use super::freeze;
 use crate::config::Settings;
@@ -20,15 +20,15 @@ use crate::types::{EntryId, Index};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Frozen {
-    /// The bytes that can be in flight to a receiver. A log of this size is cheap, however small the state
-    /// is.
+    /// The bytes that can be in flight to a receiver. A log of this size is cheap, however small
+    /// the state is.
     window_bytes: usize,
     /// The state for new receivers. `None` without transfers, and once the log after it is gone.
     state: Option<Snapshot>,
     /// The last entry of the state that was frozen last. It stays when that state is dropped.
     last: EntryId,
-    /// Writes have filled the log, so that the entries after a frozen state were released. Cleared when no
-    /// transfer is left.
+    /// Writes have filled the log, so that the entries after a frozen state were released. Cleared
+    /// when no transfer is left.
     pub(super) has_lost_log: bool,
     /// Earlier states that are being freed.
     pub(super) old_states: OldStates,
@@ -60,7 +60,8 @@ impl Frozen {
         self.state.clone()
     }
 
-    /// Returns `true` if the entries that a new state would save a receiver are larger than the state.
+    /// Returns `true` if the entries that a new state would save a receiver are larger than the
+    /// state.
     fn is_log_too_costly(&self, raft: &Raft, kv: &Machine) -> bool {
         let Some(last) = self.needs_log_after() else { return false };
         let saved_bytes = raft.log().bytes_between(last, kv.applied());
@@ -82,8 +83,8 @@ impl Frozen {
         self.state.as_ref().map(|state| state.last.index)
     }
 
-    /// Drops the state once it is of no use to a new receiver, or no receiver is left. `has_transfers` counts
-    /// those to observers, too.
+    /// Drops the state once it is of no use to a new receiver, or no receiver is left.
+    /// `has_transfers` counts those to observers, too.
     #[inline]
     pub(super) fn drop_if_unusable(&mut self, raft: &Raft, has_transfers: bool) {
         if has_transfers {
@@ -94,8 +95,8 @@ impl Frozen {
         }
     }
 
-    /// Ends all transfers, since a snapshot has replaced the state of the node. `replaced` is the previous
-    /// state.
+    /// Ends all transfers, since a snapshot has replaced the state of the node. `replaced` is the
+    /// previous state.
     pub(super) fn reset(&mut self, replaced: Machine) {
         self.drop_state();
         self.old_states.push(replaced);

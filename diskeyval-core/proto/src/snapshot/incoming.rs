@@ -1,5 +1,5 @@
-//! A snapshot that a leader is sending to this node. All its chunks come from one leader in one term,
-//! belong to one snapshot, and are contiguous.
+//! A snapshot that a leader is sending to this node. All its chunks come from one leader in one
+//! term, belong to one snapshot, and are contiguous.
 
 use crate::kv::{Decoder, Snapshot};
 use crate::mutants::{Mutant, is, mutate};

@@ -1,13 +1,14 @@
 //! Snapshot transfers to followers that need compacted entries.
 //!
-//! The frozen state (`frozen.rs`) is sent in chunks, as many as fit into the window. The followers share the
-//! bytes that one turn may send (`allowance.rs`) in round-robin order.
+//! The frozen state (`frozen.rs`) is sent in chunks, as many as fit into the window. The followers
+//! share the bytes that one turn may send (`allowance.rs`) in round-robin order.
 //!
-//! Each transfer has an id (`transfer_id`), and its chunks are contiguous on one link. The follower answers
-//! each chunk with the number of bytes that it has. If that is less than expected, it only counts as answer
-//! to the current transfer. After a new link, the leader starts a new transfer with an empty chunk, to ask
-//! how much the follower has, and continues from there. If the follower has more than was sent, from an
-//! earlier transfer of the same state, the leader skips those bytes.
+//! Each transfer has an id (`transfer_id`), and its chunks are contiguous on one link. The follower
+//! answers each chunk with the number of bytes that it has. If that is less than expected, it only
+//! counts as answer to the current transfer. After a new link, the leader starts a new transfer
+//! with an empty chunk, to ask how much the follower has, and continues from there. If the follower
+//! has more than was sent, from an earlier transfer of the same state, the leader skips those
+//! bytes.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -32,11 +33,11 @@ pub(super) struct Transfers {
     chunk_bytes: usize,
     /// The largest number of unanswered chunks for one follower.
     window: usize,
-    /// The time without an answer to a chunk after which a follower that answers other messages is asked how
-    /// much it has.
+    /// The time without an answer to a chunk after which a follower that answers other messages is
+    /// asked how much it has.
     retry_timeout: Duration,
-    /// The time without an answer after which the transfer to a follower without a link is dropped, and a
-    /// follower that has confirmed all chunks is asked again.
+    /// The time without an answer after which the transfer to a follower without a link is dropped,
+    /// and a follower that has confirmed all chunks is asked again.
     idle_timeout: Duration,
     outgoing: SmallMap<NodeId, Outgoing>,
     pub(super) allowance: Allowance,
@@ -53,12 +54,13 @@ struct Outgoing {
     term: Term,
     encoder: Encoder,
     transfer_id: u64,
-    /// A resumed transfer has asked with an empty chunk how much the follower has, and waits for the answer.
+    /// A resumed transfer has asked with an empty chunk how much the follower has, and waits for
+    /// the answer.
     is_asking_offset: bool,
     /// The bytes that the follower has confirmed, as far as the encoder has produced them.
     acked_bytes: u64,
-    /// The bytes that the follower has last reported. They exceed `acked_bytes` if it has more from an
-    /// earlier transfer.
+    /// The bytes that the follower has last reported. They exceed `acked_bytes` if it has more from
+    /// an earlier transfer.
     reported_bytes: u64,
     /// The chunks after `acked_bytes`. They are encoded, and may have been sent.
     unacked: VecDeque<Bytes>,
@@ -90,7 +92,8 @@ impl Transfers {
         self.outgoing.is_empty()
     }
 
-    /// Returns the last entry of the snapshot for a follower, which continues with the log after that entry.
+    /// Returns the last entry of the snapshot for a follower, which continues with the log after
+    /// that entry.
     pub(super) fn last_for(&self, peer: &NodeId) -> Option<Index> {
         self.outgoing.get(peer).map(|outgoing| outgoing.encoder.last().index)
     }
@@ -102,7 +105,13 @@ impl Transfers {
 
     /// Sends chunks to the followers that need a snapshot, as far as their window allows.
     #[inline(always)]
-    pub(super) fn send(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
+    pub(super) fn send(
+        &mut self,
+        now: Instant,
+        frozen: &mut Frozen,
+        raft: &mut Raft,
+        kv: &Machine,
+    ) {
         if !self.outgoing.is_empty() || raft.has_lagging() {
             self.send_chunks(now, frozen, raft, kv);
         }
@@ -150,7 +159,8 @@ impl Transfers {
         }
     }
 
-    /// Ends the transfers of an earlier state than the frozen one. Returns `true` if there were any.
+    /// Ends the transfers of an earlier state than the frozen one. Returns `true` if there were
+    /// any.
     pub(super) fn drop_outdated(&mut self, frozen: &Frozen, raft: &mut Raft) -> bool {
         let before = self.outgoing.len();
         self.outgoing.retain(|peer, outgoing| {
@@ -163,14 +173,15 @@ impl Transfers {
         self.outgoing.len() < before
     }
 
-    /// Returns `true` if a chunk has no answer although the follower has answered other messages since. It
-    /// may not have accepted this leader yet. Asking again is cheap.
+    /// Returns `true` if a chunk has no answer although the follower has answered other messages
+    /// since. It may not have accepted this leader yet. Asking again is cheap.
     fn is_overdue(&self, peer: &NodeId, now: Instant, raft: &Raft) -> bool {
         let Some(outgoing) = self.outgoing.get(peer) else { return false };
         let last_contact = raft.progress(peer).and_then(|progress| progress.last_contact);
         // The follower may also have the whole snapshot, but be unable to store it.
         let timeout = if outgoing.awaits_answer() { self.retry_timeout } else { self.idle_timeout };
-        now.since(outgoing.last_answer) >= timeout && last_contact.is_some_and(|at| at > outgoing.last_answer)
+        now.since(outgoing.last_answer) >= timeout
+            && last_contact.is_some_and(|at| at > outgoing.last_answer)
     }
 
     /// Drops the transfers that cannot continue.
@@ -202,10 +213,9 @@ impl Transfers {
         self.last_transfer_id += 1;
         let transfer_id = self.last_transfer_id;
         let base = raft.log().base().index;
-        let resumable = self
-            .outgoing
-            .get_mut(peer)
-            .filter(|outgoing| outgoing.incarnation == incarnation && outgoing.encoder.last().index >= base);
+        let resumable = self.outgoing.get_mut(peer).filter(|outgoing| {
+            outgoing.incarnation == incarnation && outgoing.encoder.last().index >= base
+        });
         if let Some(outgoing) = resumable {
             outgoing.transfer_id = transfer_id;
             outgoing.is_asking_offset = true;
@@ -233,7 +243,8 @@ impl Transfers {
         self.outgoing.insert(peer.clone(), outgoing);
     }
 
-    /// Handles the report of a follower that it has `offset` bytes of the snapshot that ends with `last`.
+    /// Handles the report of a follower that it has `offset` bytes of the snapshot that ends with
+    /// `last`.
     pub(super) fn on_acknowledgement(
         &mut self,
         from: &NodeId,
@@ -245,8 +256,8 @@ impl Transfers {
     ) {
         let Some(outgoing) = self.outgoing.get_mut(from) else { return };
         if last == outgoing.encoder.last() && outgoing.acknowledge_up_to(offset) {
-            // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow
-            // link.
+            // Chunks of earlier transfers may still be on their way. Sending them again would fill
+            // a narrow link.
             if outgoing.transfer_id == transfer_id {
                 outgoing.is_asking_offset = false;
             }
@@ -305,7 +316,8 @@ impl Outgoing {
         }
     }
 
-    /// Records that the follower has `offset` bytes. Returns `false` if no chunk continues from there.
+    /// Records that the follower has `offset` bytes. Returns `false` if no chunk continues from
+    /// there.
     fn acknowledge_up_to(&mut self, offset: u64) -> bool {
         let mut end = self.acked_bytes;
         let mut arrived = 0;

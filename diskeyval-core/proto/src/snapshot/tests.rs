@@ -17,9 +17,17 @@ use crate::types::{ClusterId, ConnId, EntryId, Incarnation, Index, Term};
 const CLUSTER: ClusterId = ClusterId(7);
 
 /// A peer becomes leader and sends its whole state at once.
-fn send_snapshot(node: &mut Node, initial_members: Option<u64>, conn: u64, peer: &str, term: u64, last: u64) {
+fn send_snapshot(
+    node: &mut Node,
+    initial_members: Option<u64>,
+    conn: u64,
+    peer: &str,
+    term: u64,
+    last: u64,
+) {
     let conn = ConnId(conn);
-    let mut state = State::founded_by(CLUSTER, &[(id("n2"), Incarnation(2)), (id("n3"), Incarnation(3))]);
+    let mut state =
+        State::founded_by(CLUSTER, &[(id("n2"), Incarnation(2)), (id("n3"), Incarnation(3))]);
     while state.applied() < last {
         state.pass();
     }
@@ -38,13 +46,17 @@ fn send_snapshot(node: &mut Node, initial_members: Option<u64>, conn: u64, peer:
     let term = Term(term);
     let last = EntryId::new(last, 1);
     let piece = forge::piece(term, CLUSTER, last, 0, true, bytes);
-    node.inputs.push(Input::Opened { conn, who: Identity::Node(id(peer)), origin: Origin::Accepted });
+    node.inputs.push(Input::Opened {
+        conn,
+        who: Identity::Node(id(peer)),
+        origin: Origin::Accepted,
+    });
     let messages: [Bytes; 4] = [hello, forge::confirm(), forge::heartbeat(term, 0), piece];
     node.inputs.extend(messages.map(|bytes| Input::Received { conn, bytes }));
 }
 
-/// A new leader may not know yet how much is committed. Its snapshot must not replace a newer one that is
-/// already durable, because the log before that is gone.
+/// A new leader may not know yet how much is committed. Its snapshot must not replace a newer one
+/// that is already durable, because the log before that is gone.
 #[test]
 fn an_older_snapshot_does_not_replace_a_newer_one_in_progress() {
     for turns in 0..12 {
@@ -59,7 +71,11 @@ fn an_older_snapshot_does_not_replace_a_newer_one_in_progress() {
         }
         send_snapshot(&mut node, initial_members, 2, "n3", 3, 95);
         node.settle();
-        assert_eq!((node.engine.vitals().applied, node.halted.clone()), (Index(100), None), "{turns} turns");
+        assert_eq!(
+            (node.engine.vitals().applied, node.halted.clone()),
+            (Index(100), None),
+            "{turns} turns"
+        );
         let node = node.restart();
         assert!(!node.is_damaged());
         assert_eq!(node.engine.vitals().applied, Index(100), "{turns} turns");

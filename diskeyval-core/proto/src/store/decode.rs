@@ -32,7 +32,8 @@ impl Records {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
-        let (header, parts) = format::encode(Salt(0), Incarnation(0), Default::default(), 0, &self.0);
+        let (header, parts) =
+            format::encode(Salt(0), Incarnation(0), Default::default(), 0, &self.0);
         let end = HEADER + usize::try_from(header.body_len).unwrap_or(0);
         Bytes::from(parts.concat()).slice(HEADER..end)
     }

@@ -25,23 +25,33 @@ pub(super) fn slots(slots: &[Result<Names, NoSlot>; 2]) -> Vec<String> {
         let cluster = names.cluster.map_or("not bootstrapped yet".into(), |id| id.to_string());
         lines.push(format!("node {}, incarnation {}", names.node, names.incarnation));
         lines.push(format!("cluster {:?}, {cluster}", names.cluster_name));
-        let segments: Vec<String> =
-            names.segments.iter().map(|named| FileName::Segment(named.number).to_string()).collect();
-        lines.push(format!("log: {}", if segments.is_empty() { "none".into() } else { segments.join(", ") }));
+        let segments: Vec<String> = names
+            .segments
+            .iter()
+            .map(|named| FileName::Segment(named.number).to_string())
+            .collect();
+        lines.push(format!(
+            "log: {}",
+            if segments.is_empty() { "none".into() } else { segments.join(", ") }
+        ));
         match names.mark {
             Mark::None => {}
             Mark::Void if names.snapshot.is_some() => lines.push(
-                "recovered: all other files are to be quarantined, and the node starts alone from the \
-                 snapshot"
+                "recovered: all other files are to be quarantined, and the node starts alone from \
+                 the snapshot"
                     .into(),
             ),
-            Mark::Void => {
-                lines.push("reset: all other files are to be quarantined, and the node starts empty".into())
+            Mark::Void => lines.push(
+                "reset: all other files are to be quarantined, and the node starts empty".into(),
+            ),
+            Mark::Anew => {
+                lines.push("reset after corruption: the former files were quarantined".into())
             }
-            Mark::Anew => lines.push("reset after corruption: the former files were quarantined".into()),
         }
         lines.push(match names.snapshot {
-            Some(named) => format!("snapshot: {}, up to {}", FileName::Snapshot(named.number), named.last),
+            Some(named) => {
+                format!("snapshot: {}, up to {}", FileName::Snapshot(named.number), named.last)
+            }
             None => "snapshot: none".into(),
         });
     }
@@ -51,7 +61,8 @@ pub(super) fn slots(slots: &[Result<Names, NoSlot>; 2]) -> Vec<String> {
 pub(super) fn flush(Flush { header, records }: Flush) -> impl Iterator<Item = String> {
     let Header { at, number, previous, body_len, .. } = header;
     let first = format!("byte {at}: flush {number} after {previous}, {body_len} bytes");
-    core::iter::once(first).chain(records.into_iter().map(|written| format!("  {}", record(&written))))
+    core::iter::once(first)
+        .chain(records.into_iter().map(|written| format!("  {}", record(&written))))
 }
 
 pub(super) fn stop(stop: &Stop) -> String {

@@ -1,6 +1,6 @@
-//! Reads a directory: which files it has, what is known of them, and the operations in progress. Its users
-//! decide what to do with the data: an opening needs all of it (`opening.rs`), a salvage takes what can be
-//! verified (`salvage.rs`).
+//! Reads a directory: which files it has, what is known of them, and the operations in progress.
+//! Its users decide what to do with the data: an opening needs all of it (`opening.rs`), a salvage
+//! takes what can be verified (`salvage.rs`).
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -36,7 +36,14 @@ impl Directory {
     pub(super) fn new(next: u64) -> Directory {
         let mut ops = Ops::from(next);
         ops.ask(DiskOp::List, ());
-        Directory { ops, files: BTreeMap::new(), names: None, renamed: 1, snapshot: None, pieces: Vec::new() }
+        Directory {
+            ops,
+            files: BTreeMap::new(),
+            names: None,
+            renamed: 1,
+            snapshot: None,
+            pieces: Vec::new(),
+        }
     }
 
     pub(super) fn read(&mut self, file: FileName, at: u64, len: u64) {
@@ -45,7 +52,10 @@ impl Directory {
     }
 
     /// Decodes both slots of the superblock.
-    pub(super) fn take_slots(&mut self, bytes: &[u8]) -> Result<[Result<Names, NoSlot>; 2], StorageFault> {
+    pub(super) fn take_slots(
+        &mut self,
+        bytes: &[u8],
+    ) -> Result<[Result<Names, NoSlot>; 2], StorageFault> {
         let mut slots = Names::decode_both(bytes);
         if is(Mutant::OneSlotTrusted) {
             slots[1] = slots[0].clone();
@@ -55,7 +65,8 @@ impl Directory {
                 return Err(StorageFault::Newer { file: FileName::Superblock, format: *format });
             }
         }
-        let generation = |slot: &Result<Names, NoSlot>| slot.as_ref().ok().map(|names| names.generation);
+        let generation =
+            |slot: &Result<Names, NoSlot>| slot.as_ref().ok().map(|names| names.generation);
         self.renamed = renamed([generation(&slots[0]), generation(&slots[1])]);
         Ok(slots)
     }
@@ -78,8 +89,8 @@ impl Directory {
         FileName::Snapshot(named.map_or(0, |named| named.number))
     }
 
-    /// Reads the next bytes of the current snapshot, starting at its beginning. Returns whether there are
-    /// more.
+    /// Reads the next bytes of the current snapshot, starting at its beginning. Returns whether
+    /// there are more.
     pub(super) fn read_snapshot(&mut self) -> bool {
         let named = self.names.as_ref().and_then(|names| Some((names.snapshot?, Salt(names.salt))));
         let Some((named, salt)) = named else { return false };

@@ -109,7 +109,9 @@ impl<E: Entries> Fold<E> {
                     self.log_end = head.log_end;
                 } else if head.log_end != self.log_end {
                     let (end, own) = (head.log_end, self.log_end);
-                    return Err(format!("the log continues after entry {end}, and ends with {own}"));
+                    return Err(format!(
+                        "the log continues after entry {end}, and ends with {own}"
+                    ));
                 }
             }
             Written::Ballot { term, vote } => {
@@ -135,14 +137,18 @@ impl<E: Entries> Fold<E> {
                         self.log_end
                     ));
                 };
-                let keep = self.entries.len().saturating_sub(usize::try_from(gone).unwrap_or(usize::MAX));
+                let keep =
+                    self.entries.len().saturating_sub(usize::try_from(gone).unwrap_or(usize::MAX));
                 self.entries.truncate(keep);
                 self.log_end = *after;
             }
             Written::Seal => {}
             Written::Base { last } => {
                 if last.index > self.base.index {
-                    return Err(format!("a snapshot up to {last}, and there is one up to {}", self.base));
+                    return Err(format!(
+                        "a snapshot up to {last}, and there is one up to {}",
+                        self.base
+                    ));
                 }
                 self.entries.truncate(0);
                 self.log_end = last.index;
@@ -151,18 +157,20 @@ impl<E: Entries> Fold<E> {
         Ok(())
     }
 
-    /// Removes and returns the entries after the base. `None`: the log does not include the last entry of the
-    /// snapshot.
+    /// Removes and returns the entries after the base. `None`: the log does not include the last
+    /// entry of the snapshot.
     pub(super) fn take_entries_after_base(&mut self) -> Option<Vec<Bytes>> {
         let count = usize::try_from(self.log_end.0.checked_sub(self.base.index.0)?).ok()?;
         if count > self.entries.len() {
-            // Entries between the two are missing. The check of the first segment head has excluded that.
+            // Entries between the two are missing. The check of the first segment head has excluded
+            // that.
             return None;
         }
         let place = self.entries.len() - count;
         if self.base != EntryId::default() {
-            let term_at =
-                |at: usize| Entry::parse(self.entries.get(at)?.clone()).ok().map(|entry| entry.term);
+            let term_at = |at: usize| {
+                Entry::parse(self.entries.get(at)?.clone()).ok().map(|entry| entry.term)
+            };
             let follows = match place.checked_sub(1) {
                 Some(last) => term_at(last)? == self.base.term,
                 // It is unknown which entry was here. Terms never decrease within a log.
@@ -176,13 +184,15 @@ impl<E: Entries> Fold<E> {
     }
 }
 
-/// Checks that a segment has exactly one head, as its first record. Records that are repeated in the next
-/// segment would otherwise be read in another order.
+/// Checks that a segment has exactly one head, as its first record. Records that are repeated in
+/// the next segment would otherwise be read in another order.
 fn check_heads(flush: &Flush) -> Result<(), String> {
     let is_head = |record: &Written| matches!(record, Written::Head(_));
     let begins = flush.header.at == 0;
     if flush.records.first().is_some_and(is_head) != begins {
-        return Err(if begins { "a segment without a head" } else { "a head within a segment" }.into());
+        return Err(
+            if begins { "a segment without a head" } else { "a head within a segment" }.into()
+        );
     }
     if flush.records.iter().skip(1).any(is_head) {
         return Err("a head after other records".into());

@@ -22,8 +22,8 @@ impl Origin {
 }
 
 impl Settings {
-    /// Chooses small segments, each with room for the largest write. Those of the default size take long to
-    /// fill and copy.
+    /// Chooses small segments, each with room for the largest write. Those of the default size take
+    /// long to fill and copy.
     pub(crate) fn with_small_segments(mut self) -> Settings {
         self.compact_every = 64 << 10;
         (self.limits.max_key, self.limits.max_value) = (64, 14_000);
@@ -33,7 +33,11 @@ impl Settings {
 
 impl Folder {
     /// Returns the directory of a node that has written these records and then stopped.
-    pub(crate) fn of(node: &str, incarnation: Incarnation, kept: impl IntoIterator<Item = Record>) -> Folder {
+    pub(crate) fn of(
+        node: &str,
+        incarnation: Incarnation,
+        kept: impl IntoIterator<Item = Record>,
+    ) -> Folder {
         let mut folder = Folder::default();
         let mut store = folder.open(Origin::of(node, incarnation), Duration::MAX);
         for record in kept {
@@ -45,8 +49,8 @@ impl Folder {
         folder
     }
 
-    /// Opens the existing storage, or creates it. `idle` is the time without writes after which the log is
-    /// sealed.
+    /// Opens the existing storage, or creates it. `idle` is the time without writes after which the
+    /// log is sealed.
     pub(crate) fn open(&mut self, origin: Origin, idle: Duration) -> Storage {
         let mut opening = Opening::new(origin);
         let mut store = Storage::new(StorageKind::Disk, idle);

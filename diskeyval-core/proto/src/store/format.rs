@@ -6,9 +6,10 @@
 //! body    = (length:u32 kind:u8 payload)*   `length` counts kind and payload
 //! ```
 //!
-//! A flush is bound to its place: its number contains the segment, its header the offset, and both checksums
-//! are seeded with a secret salt of this node. So a flush that was moved, is left from a former file, or
-//! comes from another node is not accepted, and no value that a client chooses can look like a valid flush.
+//! A flush is bound to its place: its number contains the segment, its header the offset, and both
+//! checksums are seeded with a secret salt of this node. So a flush that was moved, is left from a
+//! former file, or comes from another node is not accepted, and no value that a client chooses can
+//! look like a valid flush.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -51,9 +52,11 @@ pub(super) fn blocks(bytes: u64) -> u64 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Salt(pub(super) u64);
 
-/// The number of a flush: that of its segment, and its position within it. Segment numbers are never reused,
-/// so these numbers increase and are unique. Zero precedes the first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// The number of a flush: that of its segment, and its position within it. Segment numbers are
+/// never reused, so these numbers increase and are unique. Zero precedes the first.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub(super) struct FlushNumber(pub(super) u64);
 
 impl FlushNumber {
@@ -154,7 +157,8 @@ impl Header {
         let format = number::<2>(take(2));
         let zero = number::<2>(take(2));
         let records = number::<4>(take(4));
-        let (flush, previous) = (FlushNumber(number::<8>(take(8))), FlushNumber(number::<8>(take(8))));
+        let (flush, previous) =
+            (FlushNumber(number::<8>(take(8))), FlushNumber(number::<8>(take(8))));
         let its_segment = flush.segment();
         let its_at = number::<8>(take(8));
         let body_len = number::<8>(take(8));
@@ -162,7 +166,8 @@ impl Header {
         let its_incarnation = Incarnation(u128::from(low) | u128::from(high) << 64);
         let body_sum = number::<8>(take(8));
         let sum = number::<8>(take(8));
-        let foreign = NoHeader::Foreign { incarnation: its_incarnation, segment: its_segment, at: its_at };
+        let foreign =
+            NoHeader::Foreign { incarnation: its_incarnation, segment: its_segment, at: its_at };
         if format > u64::from(SEGMENT_FORMAT) {
             return Err(NoHeader::Newer(u16::try_from(format).unwrap_or(u16::MAX)));
         }
@@ -217,8 +222,8 @@ pub(super) enum Written {
     Entry { index: Index, bytes: Bytes },
     /// Removes all entries after this one.
     Truncate { after: Index },
-    /// Everything before this was durable, and nothing was being written. So anything incomplete before it is
-    /// damage.
+    /// Everything before this was durable, and nothing was being written. So anything incomplete
+    /// before it is damage.
     Seal,
     /// A snapshot that ends with this entry replaces the whole log.
     Base { last: EntryId },
@@ -342,8 +347,8 @@ fn length(len: usize) -> u32 {
     u32::try_from(len).unwrap_or(u32::MAX)
 }
 
-/// Decodes the records of a body with a correct checksum. Returns `None` if this version cannot have written
-/// them. Each entry gets its own allocation.
+/// Decodes the records of a body with a correct checksum. Returns `None` if this version cannot
+/// have written them. Each entry gets its own allocation.
 pub(super) fn decode_body(mut body: &[u8]) -> Option<Vec<Written>> {
     let mut records = Vec::new();
     while !body.is_empty() {
@@ -404,7 +409,8 @@ mod tests {
     }
 
     fn flush(records: &[Written]) -> (Header, Vec<u8>) {
-        let (header, parts) = encode(SALT, OWN, (FlushNumber(2 << 32 | 4), FlushNumber(7)), 8192, records);
+        let (header, parts) =
+            encode(SALT, OWN, (FlushNumber(2 << 32 | 4), FlushNumber(7)), 8192, records);
         (header, parts.concat())
     }
 
@@ -425,8 +431,16 @@ mod tests {
         let foreign = Err(NoHeader::Foreign { incarnation: OWN, segment: 2, at: 8192 });
         assert_eq!(Header::decode(&bytes, SALT, OWN, 2, 4096), foreign, "another place");
         assert_eq!(Header::decode(&bytes, SALT, OWN, 3, 8192), foreign, "another segment");
-        assert_eq!(Header::decode(&bytes, SALT, Incarnation(1), 2, 8192), foreign, "another storage");
-        assert_eq!(Header::decode(&bytes, Salt(8), OWN, 2, 8192), Err(NoHeader::Garbage), "another salt");
+        assert_eq!(
+            Header::decode(&bytes, SALT, Incarnation(1), 2, 8192),
+            foreign,
+            "another storage"
+        );
+        assert_eq!(
+            Header::decode(&bytes, Salt(8), OWN, 2, 8192),
+            Err(NoHeader::Garbage),
+            "another salt"
+        );
         assert_eq!(Header::decode(&[0; HEADER], SALT, OWN, 2, 8192), Err(NoHeader::Blank));
         assert_eq!(Header::decode(&[], SALT, OWN, 2, 8192), Err(NoHeader::Garbage));
     }

@@ -1,8 +1,8 @@
 //! Guarantees at compile time that nothing is promised before it is durable.
 //!
 //! A store returns a [`Receipt`] for each write. A message that depends on the write (a vote, an
-//! acknowledgement) is wrapped by [`Receipt::promise`]. Only a [`Durable`] witness unwraps it, and only a
-//! store's [`Ledger`] creates one, when a sync has completed.
+//! acknowledgement) is wrapped by [`Receipt::promise`]. Only a [`Durable`] witness unwraps it, and
+//! only a store's [`Ledger`] creates one, when a sync has completed.
 //!
 //! ```
 //! use diskeyval_proto::gate::{Gate, Ledger};
@@ -81,7 +81,8 @@ impl Durable {
     }
 }
 
-/// Numbers the writes of one store. Numbers are never reused, so two writes of the same entry are distinct.
+/// Numbers the writes of one store. Numbers are never reused, so two writes of the same entry are
+/// distinct.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Ledger {
     last: u64,
@@ -104,7 +105,8 @@ impl Ledger {
         self.last
     }
 
-    /// Returns the witness for all writes up to a number. The store calls this when a sync has completed.
+    /// Returns the witness for all writes up to a number. The store calls this when a sync has
+    /// completed.
     pub fn synced(&self, up_to: u64) -> Durable {
         Durable(up_to.min(self.last))
     }
@@ -125,8 +127,8 @@ impl<T> Default for Gate<T> {
 impl<T> Gate<T> {
     /// Adds a message.
     pub fn hold(&mut self, promised: Promised<T>) {
-        // Ordered by write, not by arrival: a message that depends on an old vote does not wait for a new
-        // entry.
+        // Ordered by write, not by arrival: a message that depends on an old vote does not wait for
+        // a new entry.
         if self.held.back().is_none_or(|last| last.after <= promised.after) {
             return self.held.push_back(promised);
         }
@@ -164,7 +166,11 @@ mod tests {
         let entry = ledger.record();
         gate.hold(entry.promise("I have the entry"));
         gate.hold(ballot.promise("you have my vote"));
-        assert_eq!(gate.release(&early), ["you have my vote"], "a later write does not hold it back");
+        assert_eq!(
+            gate.release(&early),
+            ["you have my vote"],
+            "a later write does not hold it back"
+        );
         assert!(gate.release(&early).is_empty(), "the entry is not durable yet");
         assert_eq!(gate.release(&ledger.synced(ledger.last())), ["I have the entry"]);
         assert!(gate.is_empty());

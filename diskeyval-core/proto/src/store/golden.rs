@@ -1,9 +1,9 @@
-//! Files of former versions, stored in `tests/golden/`. They must stay readable, and must still be written in
-//! the same way.
+//! Files of former versions, stored in `tests/golden/`. They must stay readable, and must still be
+//! written in the same way.
 //!
-//! Each is stored as the output of `xxd`, without lines of zeros except for the last one, so that changes can
-//! be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test-engine golden` writes them
-//! again. No released version may need that, since old files have to stay readable.
+//! Each is stored as the output of `xxd`, without lines of zeros except for the last one, so that
+//! changes can be reviewed and `xxd -r` restores the file. `UPDATE=1 cargo test-engine golden`
+//! writes them again. No released version may need that, since old files have to stay readable.
 
 mod clients;
 mod level_2;
@@ -31,8 +31,8 @@ use crate::script::engine_folder;
 use crate::testkit::id;
 use crate::types::FileName;
 use crate::types::{
-    ClusterId, Command, Content, Entry, EntryId, Genesis, Incarnation, Index, Membership, Owner, Payload,
-    Seat, StorageKind, Term, Write,
+    ClusterId, Command, Content, Entry, EntryId, Genesis, Incarnation, Index, Membership, Owner,
+    Payload, Seat, StorageKind, Term, Write,
 };
 
 const OWN: Incarnation = Incarnation(0x1111_2222_3333_4444_5555_6666_7777_8888);
@@ -46,8 +46,11 @@ fn origin() -> Origin {
 
 fn genesis() -> Genesis {
     let seat = |name, bound| Seat { id: id(name), bound, address: None };
-    let seats =
-        vec![seat("node-1", Some(OWN)), seat("node-2", Some(Incarnation(0x2222))), seat("node-3", None)];
+    let seats = vec![
+        seat("node-1", Some(OWN)),
+        seat("node-2", Some(Incarnation(0x2222))),
+        seat("node-3", None),
+    ];
     Genesis { cluster: ClusterId(0xc1), storage: StorageKind::Disk, members: Membership::of(seats) }
 }
 
@@ -73,7 +76,12 @@ fn leaders_state() -> Snapshot {
     for (index, payload) in (1..).zip(log) {
         machine.apply(Index(index), payload);
     }
-    Snapshot { last: EntryId::new(5, 2), genesis: genesis(), configuration: EntryId::new(1, 1), machine }
+    Snapshot {
+        last: EntryId::new(5, 2),
+        genesis: genesis(),
+        configuration: EntryId::new(1, 1),
+        machine,
+    }
 }
 
 fn entry(index: u64, term: u64, payload: Payload) -> Record {
@@ -84,8 +92,8 @@ fn ballot(term: u64, vote: Option<&str>) -> Record {
     Record::Ballot { term: Term(term), vote: vote.map(id) }
 }
 
-/// Returns the files of a node that has written every kind of record: four flushes in one segment, and one
-/// snapshot.
+/// Returns the files of a node that has written every kind of record: four flushes in one segment,
+/// and one snapshot.
 fn written() -> Folder {
     let mut folder = Folder::default();
     let mut store = folder.open(origin(), Duration::MAX);
@@ -115,7 +123,9 @@ fn written() -> Folder {
     store.end_snapshot();
     folder.settle(&mut store);
     assert_eq!(store.durable_snapshot(), EntryId::new(5, 2));
-    for record in [Record::Base { last: EntryId::new(5, 2) }, entry(6, 2, write(3, b"lock", b"node-2"))] {
+    for record in
+        [Record::Base { last: EntryId::new(5, 2) }, entry(6, 2, write(3, b"lock", b"node-2"))]
+    {
         let _ = store.record(|| record);
     }
     folder.settle(&mut store);
@@ -143,7 +153,8 @@ fn recall(folder: &mut Folder) -> (Recalled, Decoder) {
     }
 }
 
-/// Returns the superblock of that node after it found damage and began to reset: both slots are void.
+/// Returns the superblock of that node after it found damage and began to reset: both slots are
+/// void.
 fn given_up() -> Vec<u8> {
     let mut folder = written();
     let next = Incarnation(0x9999_aaaa_bbbb_cccc_dddd_eeee_ffff_0000);
@@ -177,7 +188,8 @@ const VOID: &str = "superblock-void";
 const BACKUP: &str = "backup";
 const DATED_BACKUP: &str = "dated-backup";
 
-/// A node that finds such a superblock continues as the incarnation in it, whatever other files there are.
+/// A node that finds such a superblock continues as the incarnation in it, whatever other files
+/// there are.
 #[test]
 fn the_stored_void_superblock_is_still_written_and_read() {
     check_stored(VOID, &given_up());
@@ -230,7 +242,10 @@ fn the_stored_backup_with_a_date_is_still_written_and_read() {
     let date = core::time::Duration::from_secs(1_800_000_000);
     let mut stream = BackupStream::new(small_state()).frozen_at(5000);
     stream.set_date(date);
-    check_stored(DATED_BACKUP, &stream.flat_map(|piece| piece.expect("memory is good")).collect::<Vec<u8>>());
+    check_stored(
+        DATED_BACKUP,
+        &stream.flat_map(|piece| piece.expect("memory is good")).collect::<Vec<u8>>(),
+    );
     let mut reader = BackupReader::default();
     reader.push(&undump(&stored(DATED_BACKUP))).expect("a part of a backup");
     let backup = reader.finish().expect("a whole backup");
@@ -242,14 +257,18 @@ fn path_of(name: &str) -> PathBuf {
     engine_folder().join(format!("tests/golden/{name}.hex"))
 }
 
-/// Formats bytes like `xxd`, 16 in a line. Omits lines of zeros, except for the last line of the file.
+/// Formats bytes like `xxd`, 16 in a line. Omits lines of zeros, except for the last line of the
+/// file.
 fn dump(bytes: &[u8]) -> Vec<String> {
     let is_blank = |line: &[u8]| line.iter().all(|byte| *byte == 0);
     let count = bytes.chunks(16).len();
-    let kept = bytes.chunks(16).enumerate().filter(|(nth, line)| !is_blank(line) || nth + 1 == count);
+    let kept =
+        bytes.chunks(16).enumerate().filter(|(nth, line)| !is_blank(line) || nth + 1 == count);
     let line = |(nth, line): (usize, &[u8])| {
-        let hex: Vec<String> =
-            line.chunks(2).map(|pair| pair.iter().map(|byte| format!("{byte:02x}")).collect()).collect();
+        let hex: Vec<String> = line
+            .chunks(2)
+            .map(|pair| pair.iter().map(|byte| format!("{byte:02x}")).collect())
+            .collect();
         let text = line.iter().map(|byte| match byte {
             0x20..=0x7e => char::from(*byte),
             _ => '.',
@@ -274,8 +293,9 @@ fn undump(text: &str) -> Vec<u8> {
         bytes.resize(undumped_place(place).expect("a number of 8 digits"), 0);
         let hex: Vec<char> = hex.chars().filter(|digit| *digit != ' ').collect();
         bytes.extend(
-            hex.chunks(2)
-                .map(|pair| u8::from_str_radix(&pair.iter().collect::<String>(), 16).expect("a byte")),
+            hex.chunks(2).map(|pair| {
+                u8::from_str_radix(&pair.iter().collect::<String>(), 16).expect("a byte")
+            }),
         );
     }
     bytes
@@ -321,7 +341,8 @@ fn stored_files_are_readable() {
 }
 
 fn guide() -> String {
-    fs::read_to_string(engine_folder().join("../../docs/internals/storage-format.md")).expect("a chapter")
+    fs::read_to_string(engine_folder().join("../../docs/internals/storage-format.md"))
+        .expect("a chapter")
 }
 
 /// Checks the examples in `docs/internals/storage-format.md`.
@@ -330,13 +351,17 @@ fn the_encoding_matches_the_manual() {
     let written: BTreeSet<String> = KEPT
         .iter()
         .map(|file| kept(*file))
-        .chain([VOID, DATED_BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP].map(stored))
+        .chain(
+            [VOID, DATED_BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP]
+                .map(stored),
+        )
         .chain([level_3::SUPERBLOCK, level_3::SEGMENT, level_3::BACKUP].map(stored))
         .chain([level_4::SUPERBLOCK, level_4::SEGMENT, level_4::BACKUP].map(stored))
         .flat_map(|text| text.lines().map(ToString::to_string).collect::<Vec<_>>())
         .collect();
-    let is_dump =
-        |line: &&str| line.split_once(": ").is_some_and(|(place, _)| undumped_place(place).is_some());
+    let is_dump = |line: &&str| {
+        line.split_once(": ").is_some_and(|(place, _)| undumped_place(place).is_some())
+    };
     let guide = guide();
     let shown: Vec<&str> = guide.lines().filter(is_dump).collect();
     assert!(shown.len() > 20, "a slot, a flush and a chunk are shown");
@@ -345,8 +370,8 @@ fn the_encoding_matches_the_manual() {
     }
 }
 
-/// Checks the tables in `docs/internals/storage-format.md`: each begins at 0, has no gaps, and has the same length
-/// as in the code.
+/// Checks the tables in `docs/internals/storage-format.md`: each begins at 0, has no gaps, and has
+/// the same length as in the code.
 #[test]
 fn the_tables_of_the_manual_match_the_format() {
     let guide = guide();
@@ -360,7 +385,9 @@ fn the_tables_of_the_manual_match_the_format() {
         let mut end = 0;
         for line in section.lines() {
             let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-            let Some(at) = cells.get(1).and_then(|cell| cell.parse::<usize>().ok()) else { continue };
+            let Some(at) = cells.get(1).and_then(|cell| cell.parse::<usize>().ok()) else {
+                continue;
+            };
             assert_eq!(at, end, "{heading}: {line}");
             // The body follows the header, which contains its length.
             let Ok(bytes) = cells[2].parse::<usize>() else { break };
@@ -369,7 +396,8 @@ fn the_tables_of_the_manual_match_the_format() {
         assert_eq!(end, len, "{heading}");
     }
     // Where the tables have a value, the files have one.
-    let (slots, log, state) = (undump(&kept(KEPT[0])), undump(&kept(KEPT[1])), undump(&kept(KEPT[2])));
+    let (slots, log, state) =
+        (undump(&kept(KEPT[0])), undump(&kept(KEPT[1])), undump(&kept(KEPT[2])));
     let number = |bytes: &[u8], at: usize, len: usize| {
         bytes[at..at + len].iter().rev().fold(0_u128, |sum, byte| sum << 8 | u128::from(*byte))
     };
@@ -383,7 +411,10 @@ fn the_tables_of_the_manual_match_the_format() {
     assert_eq!(number(&log, second + 24, 8), 1 << 32 | 1, "the one before it");
     assert_eq!(number(&log, second + 32, 8), 4096, "its place");
     assert_eq!(number(&log, second + 48, 16), OWN.0);
-    assert_eq!((&state[..8], number(&state, 8, 2), number(&state, 10, 1)), (&b"dkvsnaps"[..], 1, 0));
+    assert_eq!(
+        (&state[..8], number(&state, 8, 2), number(&state, 10, 1)),
+        (&b"dkvsnaps"[..], 1, 0)
+    );
     assert_eq!(
         (number(&state, 16, 8), number(&state, 24, 8)),
         (4, 0),

@@ -1,5 +1,5 @@
-//! A directory has its new format before anything in it needs that: an older program would take it for
-//! damaged.
+//! A directory has its new format before anything in it needs that: an older program would take it
+//! for damaged.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -25,7 +25,8 @@ fn formats(folder: &Folder) -> [u8; 2] {
 fn an_entry_of_level_2_is_written_after_the_format() {
     let mut folder = Folder::default();
     let mut store = folder.open(origin(), Duration::MAX);
-    let _ = store.record(|| Record::Entry { index: Index(1), bytes: b"an entry".as_slice().into() });
+    let _ =
+        store.record(|| Record::Entry { index: Index(1), bytes: b"an entry".as_slice().into() });
     folder.settle(&mut store);
     assert_eq!(formats(&folder), [1, 1]);
     store.require_format_for(Level::Two);

@@ -1,9 +1,9 @@
-//! Stores the term, the vote and the log of a node. Each write returns a receipt, and is encoded for the disk
-//! if there is one.
+//! Stores the term, the vote and the log of a node. Each write returns a receipt, and is encoded
+//! for the disk if there is one.
 //!
-//! In memory mode, a write is durable at once, until the process ends. A node has a new incarnation at every
-//! start, so no peer relies on promises of a former process. On a disk, a write is durable when its flush is
-//! synced ([`wal`]). After a restart, [`opening`] recovers the data.
+//! In memory mode, a write is durable at once, until the process ends. A node has a new incarnation
+//! at every start, so no peer relies on promises of a former process. On a disk, a write is durable
+//! when its flush is synced ([`wal`]). After a restart, [`opening`] recovers the data.
 
 #[cfg(any(test, feature = "inspect"))]
 pub(crate) mod decode;
@@ -36,8 +36,8 @@ use bytes::Bytes;
 use crate::io::{DiskDone, DiskError, DiskOp};
 use crate::mutants::{Mutant, is};
 use crate::types::{
-    ClusterId, Damage, EntryId, Incarnation, Index, Instant, Level, Metrics, NodeId, OpId, StorageFault,
-    StorageKind, Term,
+    ClusterId, Damage, EntryId, Incarnation, Index, Instant, Level, Metrics, NodeId, OpId,
+    StorageFault, StorageKind, Term,
 };
 use format::Written;
 use gate::{Durable, Ledger, Receipt};
@@ -145,8 +145,8 @@ impl Storage {
         receipt
     }
 
-    /// Prepares for entries or a state of this level. On a disk, nothing more is written before the directory
-    /// has the format that tells older programs to leave it alone.
+    /// Prepares for entries or a state of this level. On a disk, nothing more is written before the
+    /// directory has the format that tells older programs to leave it alone.
     pub(crate) fn require_format_for(&mut self, level: Level) {
         if let Some(wal) = &mut self.wal {
             wal.require_format(level.disk_format());
@@ -172,9 +172,13 @@ impl Storage {
         self.wal.as_mut().map_or_else(Vec::new, |wal| wal.take_ops(self.idle))
     }
 
-    /// Receives the result of an operation. Returns how long records have waited for that operation, if any
-    /// have.
-    pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
+    /// Receives the result of an operation. Returns how long records have waited for that
+    /// operation, if any have.
+    pub(crate) fn done(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) -> Option<Duration> {
         self.wal.as_mut()?.done(op, result)
     }
 
@@ -190,7 +194,8 @@ impl Storage {
         }
     }
 
-    /// Notes in the superblock that this node has met a cluster, and must never bootstrap another one.
+    /// Notes in the superblock that this node has met a cluster, and must never bootstrap another
+    /// one.
     pub(crate) fn forbid_bootstrap(&mut self) {
         self.wal.iter_mut().for_each(|wal| wal.forbid_bootstrap());
     }
@@ -200,8 +205,8 @@ impl Storage {
         self.wal.as_ref()?.busy_since()
     }
 
-    /// Returns the size of the entries that wait for the disk. They stay in memory even if the log has
-    /// released them.
+    /// Returns the size of the entries that wait for the disk. They stay in memory even if the log
+    /// has released them.
     pub(crate) fn queued_bytes(&self) -> usize {
         self.wal.as_ref().map_or(0, |wal| wal.queued_bytes())
     }
@@ -232,10 +237,12 @@ impl Storage {
         self.wal.as_ref().map_or_else(Metrics::default, |wal| wal.metrics)
     }
 
-    /// Returns whether the log takes so much disk space that a snapshot should be written. `worth` is the log
-    /// size in bytes that justifies one.
+    /// Returns whether the log takes so much disk space that a snapshot should be written. `worth`
+    /// is the log size in bytes that justifies one.
     pub(crate) fn wants_snapshot(&self, worth: u64, applied: Index) -> bool {
-        self.wal.as_ref().is_some_and(|wal| wal.wants_snapshot(worth) || wal.is_short_of_room(applied))
+        self.wal
+            .as_ref()
+            .is_some_and(|wal| wal.wants_snapshot(worth) || wal.is_short_of_room(applied))
     }
 
     /// Sets the bytes that the files can take, and about the size of the next snapshot.
@@ -265,8 +272,8 @@ impl Storage {
         self.wal.as_ref().is_some_and(|wal| wal.needs_snapshot())
     }
 
-    /// Returns whether all entries after the durable snapshot have to be written again now. `bytes` is their
-    /// maximum size.
+    /// Returns whether all entries after the durable snapshot have to be written again now. `bytes`
+    /// is their maximum size.
     pub(crate) fn needs_rewriting(&mut self, bytes: usize) -> bool {
         self.wal.as_mut().is_some_and(|wal| wal.needs_rewriting(bytes as u64))
     }
@@ -372,19 +379,25 @@ mod tests {
             copied = true;
             Record::Truncate { behind: Index(0) }
         });
-        assert_eq!(copied, cfg!(feature = "inspect"), "nothing is copied for a disk that is not there");
+        assert_eq!(
+            copied,
+            cfg!(feature = "inspect"),
+            "nothing is copied for a disk that is not there"
+        );
         gate.hold(receipt.promise("at once"));
         assert_eq!(gate.release(&store.durable()), ["at once"]);
         assert!(store.take_ops().is_empty());
     }
 
-    /// The node takes such a wait for a delay of its disk, and grows more patient. Nobody waits for a seal.
+    /// The node takes such a wait for a delay of its disk, and grows more patient. Nobody waits for
+    /// a seal.
     #[test]
     fn the_wait_of_a_record_for_a_snapshot_is_reported_but_not_that_of_a_seal() {
         let delay = Duration::from_millis(100);
         for is_seal in [false, true] {
             let mut folder = folder::Folder::default();
-            let mut store = folder.open(Origin::of("n", crate::types::Incarnation(1)), Duration::MAX);
+            let mut store =
+                folder.open(Origin::of("n", crate::types::Incarnation(1)), Duration::MAX);
             let _ = store.record(|| Record::Ballot { term: Term(1), vote: None });
             folder.settle(&mut store);
             store.begin_snapshot(EntryId::default());
@@ -394,7 +407,10 @@ mod tests {
             } else {
                 let _ = store.record(|| Record::Ballot { term: Term(2), vote: None });
             }
-            assert!(!store.take_ops().is_empty() && store.busy_since().is_some(), "a flush is on its way");
+            assert!(
+                !store.take_ops().is_empty() && store.busy_since().is_some(),
+                "a flush is on its way"
+            );
             store.wake(Instant::ZERO + delay);
             let waited = store.done(op, folder.perform(&create_snapshot));
             assert_eq!(waited, if is_seal { None } else { Some(delay) });

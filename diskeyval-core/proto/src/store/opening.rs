@@ -1,19 +1,20 @@
-//! Opens the storage of a node, or creates it. Everything is read and checked before the node sends or writes
-//! anything.
+//! Opens the storage of a node, or creates it. Everything is read and checked before the node sends
+//! or writes anything.
 //!
 //! ```text
 //! list files -> superblock -> files that it does not name -> segments -> check the log -> snapshot -> new segment -> open
 //! ```
 //!
-//! An old segment is never written to again. The data that was read may be only in a cache, so a new segment
-//! begins with a flush that repeats the last complete one, and nothing is promised before that is durable.
+//! An old segment is never written to again. The data that was read may be only in a cache, so a
+//! new segment begins with a flush that repeats the last complete one, and nothing is promised
+//! before that is durable.
 //!
-//! `unreferenced.rs` checks files that the superblock does not name. `reset.rs` replaces damaged storage by
-//! new storage. `examine.rs` examines a directory without writing.
+//! `unreferenced.rs` checks files that the superblock does not name. `reset.rs` replaces damaged
+//! storage by new storage. `examine.rs` examines a directory without writing.
 //!
-//! A sync of the old segment would prove nothing if an earlier one has failed, and a torn write in place
-//! would destroy that flush. Segments and snapshots share one counter, so a snapshot can be written again
-//! while its corrupted copy is still named.
+//! A sync of the old segment would prove nothing if an earlier one has failed, and a torn write in
+//! place would destroy that flush. Segments and snapshots share one counter, so a snapshot can be
+//! written again while its corrupted copy is still named.
 
 mod examine;
 mod reset;
@@ -137,7 +138,8 @@ impl Opening {
         }
     }
 
-    /// Makes the storage take little space while it has no log, if the node may never become a member.
+    /// Makes the storage take little space while it has no log, if the node may never become a
+    /// member.
     pub(crate) fn may_stay_empty(self, may_stay_empty: bool) -> Opening {
         Opening { may_stay_empty, ..self }
     }
@@ -172,8 +174,8 @@ impl Opening {
         self.directory.take_pieces()
     }
 
-    /// Returns the recovered state once the first flush of this process is durable. The storage can then be
-    /// written to.
+    /// Returns the recovered state once the first flush of this process is durable. The storage can
+    /// then be written to.
     pub(super) fn take_open(&mut self) -> Option<(Wal, Recalled)> {
         if self.step != Step::Open {
             return None;
@@ -196,7 +198,11 @@ impl Opening {
     }
 
     /// Receives the result of an operation.
-    pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Result<(), StorageFault> {
+    pub(crate) fn done(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) -> Result<(), StorageFault> {
         if let Some(wal) = &mut self.wal {
             wal.done(op, result);
             if let Some(fault) = wal.fault() {
@@ -241,7 +247,9 @@ impl Opening {
             (Step::Stray(place), DiskDone::Read(bytes)) => self.read_unnamed(place, &bytes),
             (Step::Segment(place), DiskDone::Read(bytes)) => self.read_segment(place, &bytes),
             (Step::Snapshot, DiskDone::Read(bytes)) => self.read_snapshot(bytes),
-            (Step::Naming(_), _) if self.directory.ops.is_idle() && self.strays.is_empty() => self.write(),
+            (Step::Naming(_), _) if self.directory.ops.is_idle() && self.strays.is_empty() => {
+                self.write()
+            }
             (Step::Naming(_), _) if self.directory.ops.is_idle() => {
                 self.step = Step::Tidy;
                 for file in self.strays.clone() {
@@ -293,14 +301,18 @@ impl Opening {
             return Err(damage(FileName::Superblock, 0, what));
         }
         if self.descriptions.is_some() {
-            self.tell(FileName::Superblock, || alloc::vec!["a first start that was not finished".into()]);
+            self.tell(FileName::Superblock, || {
+                alloc::vec!["a first start that was not finished".into()]
+            });
             return Ok(());
         }
         let names = Names::first(&self.origin);
         for file in self.directory.files.keys() {
             self.directory.ops.ask(DiskOp::Remove { file: *file }, ());
         }
-        self.directory.ops.ask(DiskOp::Create { file: FileName::Superblock, size: superblock::SIZE }, ());
+        self.directory
+            .ops
+            .ask(DiskOp::Create { file: FileName::Superblock, size: superblock::SIZE }, ());
         self.directory.names = Some(names);
         self.directory.name(0);
         self.step = Step::Found(0);
@@ -309,8 +321,11 @@ impl Opening {
 
     fn read_superblock(&mut self, bytes: &[u8]) -> Result<(), StorageFault> {
         self.reads += 1;
-        let size =
-            self.directory.files.get(&FileName::Superblock).map_or(0, |size| superblock::SIZE.min(*size));
+        let size = self
+            .directory
+            .files
+            .get(&FileName::Superblock)
+            .map_or(0, |size| superblock::SIZE.min(*size));
         if (bytes.len() as u64) < size {
             return Err(short_read(FileName::Superblock, bytes.len(), size));
         }
@@ -328,7 +343,10 @@ impl Opening {
             self.origin.cluster_name.clone_from(&names.cluster_name);
         }
         if names.node != self.origin.node {
-            return Err(StorageFault::OtherNode { ours: self.origin.node.clone(), theirs: names.node });
+            return Err(StorageFault::OtherNode {
+                ours: self.origin.node.clone(),
+                theirs: names.node,
+            });
         }
         if names.cluster_name != self.origin.cluster_name {
             let ours = self.origin.cluster_name.clone();
@@ -344,10 +362,16 @@ impl Opening {
 
     /// Checks that all named files exist and have the right size.
     fn check_files(&mut self, names: &Names) -> Result<(), StorageFault> {
-        let mut named: Vec<(FileName, u64)> =
-            names.segments.iter().map(|segment| (FileName::Segment(segment.number), segment.size)).collect();
+        let mut named: Vec<(FileName, u64)> = names
+            .segments
+            .iter()
+            .map(|segment| (FileName::Segment(segment.number), segment.size))
+            .collect();
         named.extend(
-            names.snapshot.iter().map(|snapshot| (FileName::Snapshot(snapshot.number), snapshot.size)),
+            names
+                .snapshot
+                .iter()
+                .map(|snapshot| (FileName::Snapshot(snapshot.number), snapshot.size)),
         );
         for (file, size) in &named {
             match self.directory.files.get(file) {
@@ -356,7 +380,9 @@ impl Opening {
                     let at = (*found).min(*size);
                     return Err(damage(*file, at, format!("{found} bytes, where {size} were")));
                 }
-                None => return Err(damage(*file, 0, "it is not there, and the superblock names it")),
+                None => {
+                    return Err(damage(*file, 0, "it is not there, and the superblock names it"));
+                }
             }
         }
         let is_named = |file: &FileName| named.iter().any(|(named, _)| named == file);
@@ -400,7 +426,8 @@ impl Opening {
 
     /// Checks the segments, and begins with the snapshot.
     fn check_segments(&mut self) -> Result<(), StorageFault> {
-        let chain = find_chain(core::mem::take(&mut self.scanned)).map_err(StorageFault::Damaged)?;
+        let chain =
+            find_chain(core::mem::take(&mut self.scanned)).map_err(StorageFault::Damaged)?;
         if let Some((segment, at, what)) = &chain.cut {
             let line = format!("from byte {at} on: {what}; it was never promised, and is left out");
             self.tell(FileName::Segment(*segment), || alloc::vec![line]);
@@ -455,8 +482,9 @@ impl Opening {
             }
             return Ok(());
         }
-        // The data that was read may be only in a cache, and the disk may still have another superblock, or
-        // none. So the superblock is made durable before any file is created or removed.
+        // The data that was read may be only in a cache, and the disk may still have another
+        // superblock, or none. So the superblock is made durable before any file is created or
+        // removed.
         if let Some(names) = &mut self.directory.names {
             names.generation = self.directory.renamed;
         }
@@ -507,7 +535,8 @@ impl Opening {
             repeat.push(Written::Base { last: base });
         }
         // Everything before the first repeated flush is still needed.
-        let segments = names.segments.iter().map(|named| worth_of(*named, &chain.flushes, after)).collect();
+        let segments =
+            names.segments.iter().map(|named| worth_of(*named, &chain.flushes, after)).collect();
         let next_number = self.directory.next_number();
         self.recalled = Some(Recalled {
             incarnation: names.incarnation,
@@ -518,7 +547,8 @@ impl Opening {
             is_new: names.segments.is_empty(),
             is_reset: names.mark == Mark::Anew,
         });
-        let is_dormant = self.may_stay_empty && fold.log_end == Index(0) && names.snapshot.is_none();
+        let is_dormant =
+            self.may_stay_empty && fold.log_end == Index(0) && names.snapshot.is_none();
         let ballot = (fold.term, fold.vote);
         let found = Found {
             names,

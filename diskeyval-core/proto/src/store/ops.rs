@@ -62,16 +62,19 @@ impl<T> Default for Ops<T> {
     }
 }
 
-/// Returns the operations that write a slot of the superblock: the first one (`place` 0) or the second
-/// (`place` 1). The second must not begin before the first is done. If a write fails, the other slot is still
-/// valid.
+/// Returns the operations that write a slot of the superblock: the first one (`place` 0) or the
+/// second (`place` 1). The second must not begin before the first is done. If a write fails, the
+/// other slot is still valid.
 ///
-/// The slot that is written first alternates with the generation. So if both slots have the same content, the
-/// first one is known to be on the disk, even if reads come from a cache. The next generation begins with the
-/// other slot ([`renamed`]).
+/// The slot that is written first alternates with the generation. So if both slots have the same
+/// content, the first one is known to be on the disk, even if reads come from a cache. The next
+/// generation begins with the other slot ([`renamed`]).
 pub(super) fn naming(names: &Names, place: u64) -> [DiskOp; 2] {
     let (file, slot) = (FileName::Superblock, first_slot(names.generation) ^ place);
-    [DiskOp::Write { file, at: slot * BLOCK, parts: alloc::vec![names.encode(slot)] }, DiskOp::Sync { file }]
+    [
+        DiskOp::Write { file, at: slot * BLOCK, parts: alloc::vec![names.encode(slot)] },
+        DiskOp::Sync { file },
+    ]
 }
 
 /// Returns the slot that is written first.
@@ -79,8 +82,9 @@ pub(super) fn first_slot(generation: u64) -> u64 {
     generation & 1
 }
 
-/// Returns the generation with which to write both slots again, given the generations that were read; `None`
-/// stands for an invalid slot. The slot that may be only in a cache has to be written first.
+/// Returns the generation with which to write both slots again, given the generations that were
+/// read; `None` stands for an invalid slot. The slot that may be only in a cache has to be written
+/// first.
 pub(super) fn renamed(slots: [Option<u64>; 2]) -> u64 {
     let [zero, one] = slots;
     let last = zero.max(one).unwrap_or(0);

@@ -1,5 +1,5 @@
-//! Decides which records of the old log are repeated in a new segment, and what the old segments are still
-//! needed for.
+//! Decides which records of the old log are repeated in a new segment, and what the old segments
+//! are still needed for.
 
 use super::format::{FlushNumber, Written};
 use super::superblock::{MANY_SEGMENTS, Named};
@@ -10,14 +10,16 @@ use crate::types::Index;
 /// The largest size of a last segment that is repeated as a whole.
 const REPEATED: u64 = 64 << 10;
 
-/// Returns the first flush to repeat. That is the last one, or the first of its segment if the segment is
-/// small or many segments are named. This keeps segments from accumulating with each start. (Otherwise only a
-/// snapshot removes them, for which there may be no space or time.)
+/// Returns the first flush to repeat. That is the last one, or the first of its segment if the
+/// segment is small or many segments are named. This keeps segments from accumulating with each
+/// start. (Otherwise only a snapshot removes them, for which there may be no space or time.)
 pub(super) fn first_to_repeat(flushes: &[Flush], named: usize) -> usize {
     let Some(last) = flushes.last() else { return 0 };
     let segment = last.header.number.segment();
-    let first =
-        flushes.iter().rposition(|flush| flush.header.number.segment() != segment).map_or(0, |at| at + 1);
+    let first = flushes
+        .iter()
+        .rposition(|flush| flush.header.number.segment() != segment)
+        .map_or(0, |at| at + 1);
     let size: u64 = flushes[first..].iter().map(|flush| flush.header.body_len).sum();
     if size <= REPEATED || named > MANY_SEGMENTS { first } else { flushes.len() - 1 }
 }

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use super::Recalled;
 use crate::types::{ClusterId, Entry, EntryId, Payload, Term};
 
-/// Returns the entries after another one, in order. An error describes an entry that no node can have
-/// written.
+/// Returns the entries after another one, in order. An error describes an entry that no node can
+/// have written.
 #[derive(Debug)]
 pub(crate) struct Replay {
     entries: IntoIter<Bytes>,
@@ -20,8 +20,8 @@ pub(crate) struct Replay {
 }
 
 impl Replay {
-    /// Checks entries that follow one of the term `last`, in the log of this cluster, if it was bootstrapped
-    /// by then.
+    /// Checks entries that follow one of the term `last`, in the log of this cluster, if it was
+    /// bootstrapped by then.
     pub(crate) fn new(entries: Vec<Bytes>, last: Term, cluster: Option<ClusterId>) -> Replay {
         Replay { entries: entries.into_iter(), last, entered: Term(u64::MAX), cluster }
     }
@@ -31,9 +31,13 @@ impl Iterator for Replay {
     type Item = Result<Entry, &'static str>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let Ok(entry) = Entry::parse(self.entries.next()?) else { return Some(Err("cannot be understood")) };
+        let Ok(entry) = Entry::parse(self.entries.next()?) else {
+            return Some(Err("cannot be understood"));
+        };
         let fits = match (&entry.payload, self.cluster) {
-            (Payload::Genesis(genesis), cluster) => cluster.is_none_or(|cluster| cluster == genesis.cluster),
+            (Payload::Genesis(genesis), cluster) => {
+                cluster.is_none_or(|cluster| cluster == genesis.cluster)
+            }
             (_, cluster) => cluster.is_some(),
         };
         if !fits || !(self.last..=self.entered).contains(&entry.term) {
@@ -48,9 +52,12 @@ impl Iterator for Replay {
 }
 
 impl Recalled {
-    /// Returns the entries after a snapshot with this end, of this cluster. An error describes what no node
-    /// can have written.
-    pub(crate) fn take_log(&mut self, after: Option<(EntryId, ClusterId)>) -> Result<Replay, &'static str> {
+    /// Returns the entries after a snapshot with this end, of this cluster. An error describes what
+    /// no node can have written.
+    pub(crate) fn take_log(
+        &mut self,
+        after: Option<(EntryId, ClusterId)>,
+    ) -> Result<Replay, &'static str> {
         if self.term > Term::MAX_VALID {
             return Err("a term that no node has counted to");
         }

@@ -1,17 +1,17 @@
-//! Recovers everything that can be verified from damaged storage, and writes a new state in its place, to
-//! force a new cluster from one node.
+//! Recovers everything that can be verified from damaged storage, and writes a new state in its
+//! place, to force a new cluster from one node.
 //!
 //! ```text
 //! list files -> superblock -> segments -> snapshot                   (nothing is written so far)
 //!      -> write and sync a new snapshot -> void mark with that snapshot in both slots
 //! ```
 //!
-//! 1. The superblock identifies the node and contains the seed of all checksums. Without it, nothing can be
-//!    verified.
-//! 2. If a node could start from the log, all of it counts, up to the last entry. If the log is damaged, its
-//!    beginning counts, up to the first damage (`prefix.rs`).
-//! 3. A segment that the superblock does not name, but with a later generation, was named before. It counts,
-//!    and the lost superblock is reported.
+//! 1. The superblock identifies the node and contains the seed of all checksums. Without it,
+//!    nothing can be verified.
+//! 2. If a node could start from the log, all of it counts, up to the last entry. If the log is
+//!    damaged, its beginning counts, up to the first damage (`prefix.rs`).
+//! 3. A segment that the superblock does not name, but with a later generation, was named before.
+//!    It counts, and the lost superblock is reported.
 //! 4. Until a slot names the new snapshot, everything stays as it was. After that, the next opening
 //!    quarantines the former files (`opening/reset.rs`). None of them is deleted.
 
@@ -34,7 +34,9 @@ use super::superblock::{self, Mark, Named, NamedSnapshot, Names};
 use super::verdict::{Flush, Scanned, Stop, find_chain};
 use crate::io::{DiskDone, DiskError, DiskOp};
 use crate::types::FileName;
-use crate::types::{ClusterId, Damage, EntryId, Incarnation, Index, NodeId, OpId, StorageFault, Term};
+use crate::types::{
+    ClusterId, Damage, EntryId, Incarnation, Index, NodeId, OpId, StorageFault, Term,
+};
 use prefix::{Prefix, prefix, runs_from};
 
 /// The verified content of the storage.
@@ -168,11 +170,17 @@ impl Salvage {
     }
 
     /// Receives the result of an operation.
-    pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Result<(), Unverified> {
+    pub(crate) fn done(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) -> Result<(), Unverified> {
         if self.directory.ops.done(op).is_none() {
             return Ok(());
         }
-        if self.step == Step::Writing && matches!(result, Err(DiskError::Full | DiskError::TooManyOpen)) {
+        if self.step == Step::Writing
+            && matches!(result, Err(DiskError::Full | DiskError::TooManyOpen))
+        {
             self.no_room();
             return Ok(());
         }
@@ -220,8 +228,8 @@ impl Salvage {
         }
     }
 
-    /// Leaves out a file that cannot be read, like a missing one. Returns whether it was a part of the log or
-    /// the snapshot.
+    /// Leaves out a file that cannot be read, like a missing one. Returns whether it was a part of
+    /// the log or the snapshot.
     fn leaves_out(&mut self, why: &str) -> bool {
         let what = format!("it cannot be read: {why}");
         match self.step {
@@ -246,7 +254,8 @@ impl Salvage {
     }
 
     fn lacks_segment(&mut self, place: usize, what: String) {
-        let Some(named) = self.directory.names.as_ref().and_then(|names| names.segments.get(place)).copied()
+        let Some(named) =
+            self.directory.names.as_ref().and_then(|names| names.segments.get(place)).copied()
         else {
             return;
         };
@@ -281,10 +290,14 @@ impl Salvage {
     }
 
     fn read_superblock(&mut self, bytes: &[u8]) -> Result<(), Unverified> {
-        let names =
-            self.directory.take_slots(bytes)?.into_iter().flatten().max_by_key(|names| names.generation);
-        let names =
-            names.ok_or_else(|| nothing("neither slot can be read, and so nothing can be verified"))?;
+        let names = self
+            .directory
+            .take_slots(bytes)?
+            .into_iter()
+            .flatten()
+            .max_by_key(|names| names.generation);
+        let names = names
+            .ok_or_else(|| nothing("neither slot can be read, and so nothing can be verified"))?;
         if names.mark == Mark::Void {
             return Err(Unverified::GivenUp);
         }
@@ -295,7 +308,9 @@ impl Salvage {
 
     fn read_next_segment(&mut self, from: usize) {
         let Some(names) = &self.directory.names else { return };
-        let Some(named) = names.segments.get(from).copied() else { return self.read_next_unnamed(None) };
+        let Some(named) = names.segments.get(from).copied() else {
+            return self.read_next_unnamed(None);
+        };
         let file = FileName::Segment(named.number);
         match self.directory.files.get(&file).copied() {
             Some(size) => {
@@ -415,8 +430,11 @@ impl Salvage {
                 flushes
             }
         };
-        let wrong =
-            self.flushes.iter().enumerate().find_map(|(at, flush)| Some((at, fold.take(flush).err()?)));
+        let wrong = self
+            .flushes
+            .iter()
+            .enumerate()
+            .find_map(|(at, flush)| Some((at, fold.take(flush).err()?)));
         if let Some((at, damage)) = wrong {
             self.lost = self.lost.max(highest(&self.flushes[at..]));
             self.left_out.push(damage);
@@ -436,7 +454,8 @@ impl Salvage {
 
     /// Returns the damage for an entry with impossible content.
     pub(crate) fn entry_is_wrong(&self, at: Index, what: &str) -> Damage {
-        let holds = |record: &Written| matches!(record, Written::Entry { index, .. } if *index == at);
+        let holds =
+            |record: &Written| matches!(record, Written::Entry { index, .. } if *index == at);
         let flush = self.flushes.iter().rfind(|flush| flush.records.iter().any(holds));
         let number = flush.map_or(FlushNumber::default(), |flush| flush.header.number);
         let place = flush.map_or(0, |flush| flush.header.at);
@@ -477,7 +496,8 @@ impl Salvage {
 
     /// Returns how many bytes of it can be accepted now.
     pub(crate) fn room(&self) -> usize {
-        let has_room = self.step == Step::Writing && !self.has_ended() && self.directory.ops.is_idle();
+        let has_room =
+            self.step == Step::Writing && !self.has_ended() && self.directory.ops.is_idle();
         if has_room { snapshot::MAX_CHUNK } else { 0 }
     }
 

@@ -1,5 +1,5 @@
-//! The binary format of a snapshot file: a sequence of chunks, each with a checksum that is bound to its
-//! place. This module does not interpret their content.
+//! The binary format of a snapshot file: a sequence of chunks, each with a checksum that is bound
+//! to its place. This module does not interpret their content.
 //!
 //! ```text
 //! file  = chunk*                            the first identifies the node, the last is empty
@@ -127,8 +127,8 @@ impl Reader {
         (!self.done).then_some((self.at, 2 * MAX_CHUNK))
     }
 
-    /// Decodes the bytes that were read, and returns the bodies of their chunks. An error has the offset in
-    /// the file, and what is wrong there.
+    /// Decodes the bytes that were read, and returns the bodies of their chunks. An error has the
+    /// offset in the file, and what is wrong there.
     pub(super) fn take(&mut self, mut bytes: Bytes) -> Result<Vec<Bytes>, (u64, String)> {
         let mut bodies = Vec::new();
         let begin = self.at;
@@ -150,13 +150,19 @@ impl Reader {
                 if head.last != self.named.last {
                     return Err((
                         0,
-                        format!("a snapshot up to {}, where one up to {} was", head.last, self.named.last),
+                        format!(
+                            "a snapshot up to {}, where one up to {} was",
+                            head.last, self.named.last
+                        ),
                     ));
                 }
                 self.head = Some(head);
             } else if is_last {
                 if self.at != self.named.size {
-                    return Err((self.at, format!("its end, where {} bytes were", self.named.size)));
+                    return Err((
+                        self.at,
+                        format!("its end, where {} bytes were", self.named.size),
+                    ));
                 }
             } else {
                 bodies.push(body);
@@ -194,7 +200,10 @@ impl Reader {
             return Err("a chunk with a wrong checksum".into());
         }
         if (number, at) != (self.named.number, self.at) {
-            return Err(format!("a chunk that belongs to byte {at} of {}", FileName::Snapshot(number)));
+            return Err(format!(
+                "a chunk that belongs to byte {at} of {}",
+                FileName::Snapshot(number)
+            ));
         }
         bytes.advance(HEADER);
         Ok(Some((bytes.split_to(len), is_last == 1)))
@@ -245,7 +254,12 @@ mod tests {
         let (named, bytes) = file(&lens);
         let bodies = read(named, &bytes).expect("a whole file");
         assert!(bodies.iter().map(Bytes::len).eq(lens));
-        assert!(bodies.iter().enumerate().all(|(nth, body)| body.iter().all(|b| usize::from(*b) == nth)));
+        assert!(
+            bodies
+                .iter()
+                .enumerate()
+                .all(|(nth, body)| body.iter().all(|b| usize::from(*b) == nth))
+        );
     }
 
     #[test]

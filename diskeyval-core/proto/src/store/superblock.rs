@@ -1,7 +1,9 @@
-//! The superblock, which lists the files of a node's storage. It has two slots with the same content, each in
-//! its own block. They are written and synced one after the other, so that a crash damages at most one.
+//! The superblock, which lists the files of a node's storage. It has two slots with the same
+//! content, each in its own block. They are written and synced one after the other, so that a crash
+//! damages at most one.
 //!
-//! It also has the id and the incarnation, so a directory that has lost its log still knows its node.
+//! It also has the id and the incarnation, so a directory that has lost its log still knows its
+//! node.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -18,8 +20,8 @@ use crate::types::{ClusterId, EntryId, Incarnation, NodeId};
 /// The size of the file.
 pub const SIZE: u64 = 2 * BLOCK;
 
-/// The highest version of its format. It is a property of the directory: versions 2 to 4 have the same content as
-/// version 1, and keep programs away that do not understand the log or the state.
+/// The highest version of its format. It is a property of the directory: versions 2 to 4 have the
+/// same content as version 1, and keep programs away that do not understand the log or the state.
 pub(super) const FORMAT: u16 = 4;
 
 /// The largest number of segments that can be named at once.
@@ -66,11 +68,11 @@ pub(super) struct Names {
 pub(super) enum Mark {
     #[default]
     None,
-    /// The storage is being reset. All other files have to be quarantined. Then the node starts with the
-    /// incarnation in this superblock.
+    /// The storage is being reset. All other files have to be quarantined. Then the node starts
+    /// with the incarnation in this superblock.
     Void,
-    /// The node must not bootstrap a cluster: its storage was created by a reset, so it may have belonged to one before, or it has
-    /// met one by discovery.
+    /// The node must not bootstrap a cluster: its storage was created by a reset, so it may have
+    /// belonged to one before, or it has met one by discovery.
     Anew,
 }
 
@@ -94,8 +96,8 @@ pub(super) struct Named {
     pub(super) number: u64,
     /// Its size in bytes.
     pub(super) size: u64,
-    /// The last flush that was known to be durable when this segment was named. The log before this segment
-    /// ends there or later.
+    /// The last flush that was known to be durable when this segment was named. The log before this
+    /// segment ends there or later.
     pub(super) after: FlushNumber,
 }
 
@@ -162,8 +164,8 @@ impl Names {
         if *bytes == ZEROS {
             return Err(NoSlot::Blank);
         }
-        // Magic number, format and checksum have the same place in every version, so that a corrupted slot is
-        // not mistaken for a newer one.
+        // Magic number, format and checksum have the same place in every version, so that a
+        // corrupted slot is not mistaken for a newer one.
         if u64::from_le_bytes(*sum) != xxh3_64_with_seed(body, slot) || bytes[..8] != MAGIC {
             return Err(NoSlot::Bad);
         }
@@ -177,7 +179,8 @@ impl Names {
         if *rest != ZEROS[..rest.len()] {
             return Err(NoSlot::Bad);
         }
-        // A void superblock names no segments. It may name a snapshot from which the next incarnation starts.
+        // A void superblock names no segments. It may name a snapshot from which the next
+        // incarnation starts.
         if names.generation > MAX_GENERATION || mark == Mark::Void && !names.segments.is_empty() {
             return Err(NoSlot::Bad);
         }
@@ -208,8 +211,11 @@ mod tests {
 
     pub(super) fn names(segments: usize) -> Names {
         let name = "n".repeat(NodeId::MAX_LEN);
-        let segment =
-            |number| Named { number: u64::MAX - number, size: u64::MAX, after: FlushNumber(u64::MAX) };
+        let segment = |number| Named {
+            number: u64::MAX - number,
+            size: u64::MAX,
+            after: FlushNumber(u64::MAX),
+        };
         Names {
             generation: MAX_GENERATION,
             node: NodeId::new(&name).expect("a good name"),

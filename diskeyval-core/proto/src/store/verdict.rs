@@ -1,4 +1,5 @@
-//! Scans the segments of a log: which flushes are valid, which were never acknowledged, and what is damage.
+//! Scans the segments of a log: which flushes are valid, which were never acknowledged, and what is
+//! damage.
 //!
 //! The rules. The tests cover each of them:
 //!
@@ -53,7 +54,12 @@ pub(super) fn scan(named: Named, bytes: &[u8], salt: Salt, incarnation: Incarnat
 }
 
 /// Scans a segment, and keeps only the headers of its flushes. [`find_chain`] needs no more.
-pub(super) fn scan_headers(named: Named, bytes: &[u8], salt: Salt, incarnation: Incarnation) -> Scanned {
+pub(super) fn scan_headers(
+    named: Named,
+    bytes: &[u8],
+    salt: Salt,
+    incarnation: Incarnation,
+) -> Scanned {
     scan_with(named, bytes, salt, incarnation, |flush| Flush { records: Vec::new(), ..flush })
 }
 
@@ -138,14 +144,17 @@ pub(super) fn read_flush(
     })?;
     let begun = |what: String| NoFlush { what, begun: Some(header.number) };
     let number = header.number;
-    let body =
-        header.body(rest, salt).ok_or_else(|| begun(format!("the flush {number} with a wrong checksum")))?;
-    let records = decode_body(body)
-        .ok_or_else(|| begun(format!("the flush {number} with records that cannot be understood")))?;
+    let body = header
+        .body(rest, salt)
+        .ok_or_else(|| begun(format!("the flush {number} with a wrong checksum")))?;
+    let records = decode_body(body).ok_or_else(|| {
+        begun(format!("the flush {number} with records that cannot be understood"))
+    })?;
     Ok(Flush { header, records })
 }
 
-/// Looks for a flush that was begun after the incomplete one at `at`, or that is in the wrong place.
+/// Looks for a flush that was begun after the incomplete one at `at`, or that is in the wrong
+/// place.
 fn torn(
     segment: u64,
     bytes: &[u8],
@@ -155,8 +164,9 @@ fn torn(
     last: FlushNumber,
     what: String,
 ) -> Stop {
-    // A crash moves no data, so a header that belongs elsewhere was lost there. A header of another node may
-    // be a value that looks like one, except at the beginning of a segment, where there are no values.
+    // A crash moves no data, so a header that belongs elsewhere was lost there. A header of another
+    // node may be a value that looks like one, except at the beginning of a segment, where there
+    // are no values.
     let misplaced = |why: &NoHeader, place: u64| match why {
         NoHeader::Foreign { incarnation: its, .. } => *its == incarnation || place == 0,
         NoHeader::Blank | NoHeader::Garbage | NoHeader::Newer(_) => false,
@@ -176,8 +186,8 @@ fn torn(
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Chain {
     pub(super) flushes: Vec<Flush>,
-    /// An incomplete flush at the end, which was never acknowledged: the segment, the offset, and what was
-    /// found.
+    /// An incomplete flush at the end, which was never acknowledged: the segment, the offset, and
+    /// what was found.
     pub(super) cut: Option<(u64, u64, String)>,
 }
 
@@ -187,8 +197,8 @@ pub(super) fn find_chain(segments: Vec<Scanned>) -> Result<Chain, Damage> {
     // The last flush that has to exist according to the superblock.
     let mut floor = FlushNumber::default();
     let mut rest = segments;
-    // Start at the end: the last segment with a complete flush is the current one. Those after it were never
-    // used.
+    // Start at the end: the last segment with a complete flush is the current one. Those after it
+    // were never used.
     let mut chain: Vec<Vec<Flush>> = Vec::new();
     let mut wanted = loop {
         let Some(segment) = rest.pop() else {
@@ -202,7 +212,11 @@ pub(super) fn find_chain(segments: Vec<Scanned>) -> Result<Chain, Damage> {
             mutate!(later, HoleIsCut => &None);
             if let Some(later) = later {
                 let what = format!("{what}, and a later flush at byte {later}");
-                return Err(Damage { file: FileName::Segment(segment.named.number), at: *at, what });
+                return Err(Damage {
+                    file: FileName::Segment(segment.named.number),
+                    at: *at,
+                    what,
+                });
             }
             cut = Some((segment.named.number, *at, what.clone()));
         }
@@ -227,7 +241,8 @@ pub(super) fn find_chain(segments: Vec<Scanned>) -> Result<Chain, Damage> {
             }
             continue;
         }
-        let Some(place) = segment.flushes.iter().position(|flush| flush.header.number == wanted) else {
+        let Some(place) = segment.flushes.iter().position(|flush| flush.header.number == wanted)
+        else {
             return Err(ends_early(&segment, wanted));
         };
         // Flushes after the one that a later segment follows are ignored.

@@ -1,14 +1,14 @@
-//! Writes the log: combines records to flushes, writes these to segments, and removes segments that a
-//! snapshot covers.
+//! Writes the log: combines records to flushes, writes these to segments, and removes segments that
+//! a snapshot covers.
 //!
 //! 1. One flush is in progress at a time. Records that arrive meanwhile are part of the next one.
-//! 2. A segment is created, and named in both slots of the superblock, before anything in it counts as
-//!    durable.
-//! 3. A segment is removed only when a durable snapshot covers all its entries and a flush in a later segment
-//!    is durable. First the superblock stops naming it, then the file is removed.
-//! 4. After a failed operation the store stops, since it is unknown what has reached the disk. A full disk is
-//!    no failure: the next segment is created before it is needed, so that there is space for what the
-//!    protocol itself has to write.
+//! 2. A segment is created, and named in both slots of the superblock, before anything in it counts
+//!    as durable.
+//! 3. A segment is removed only when a durable snapshot covers all its entries and a flush in a
+//!    later segment is durable. First the superblock stops naming it, then the file is removed.
+//! 4. After a failed operation the store stops, since it is unknown what has reached the disk. A
+//!    full disk is no failure: the next segment is created before it is needed, so that there is
+//!    space for what the protocol itself has to write.
 
 mod results;
 mod scrub;
@@ -112,9 +112,11 @@ struct Queue {
 struct Room {
     segment_bytes: u64,
     spare: Spare,
-    /// Whether there is a file that reserves space for the next opening, or there was no space for it.
+    /// Whether there is a file that reserves space for the next opening, or there was no space for
+    /// it.
     has_reserve: bool,
-    /// The node has no log yet, and may never get one. Its segment is small, and nothing is preallocated.
+    /// The node has no log yet, and may never get one. Its segment is small, and nothing is
+    /// preallocated.
     is_dormant: bool,
     /// Whether there was no space for it. It is tried again when there is space for a segment.
     reserve_is_refused: bool,
@@ -258,8 +260,8 @@ pub(super) struct Found {
 }
 
 impl Wal {
-    /// Continues the log in a new segment, and begins its first flush at once, since the opening waits for
-    /// that.
+    /// Continues the log in a new segment, and begins its first flush at once, since the opening
+    /// waits for that.
     pub(super) fn new<U>(found: Found, segment_bytes: u64, former: &Ops<U>, now: Instant) -> Wal {
         let mut wal = Wal {
             ops: Ops::continuing(former),
@@ -359,8 +361,8 @@ impl Wal {
         self.superblock.target.mark = Mark::Anew;
     }
 
-    /// Returns since when a flush has been in progress, or could not be started, while the disk has finished
-    /// nothing before it.
+    /// Returns since when a flush has been in progress, or could not be started, while the disk has
+    /// finished nothing before it.
     pub(super) fn busy_since(&self) -> Option<Instant> {
         let since = self.flight.as_ref().map(|flight| flight.since).or(self.stuck_since)?;
         Some(since.max(self.advanced_at))
@@ -387,7 +389,8 @@ impl Wal {
 
     /// Returns whether there is nothing to write except a seal.
     fn is_quiet(&self) -> bool {
-        let is_idle = self.flight.is_none() && self.queue.fresh.is_empty() && !self.queue.is_opening;
+        let is_idle =
+            self.flight.is_none() && self.queue.fresh.is_empty() && !self.queue.is_opening;
         is_idle && !self.seal.sealed && self.queue.durable > 0 && self.has_its_format()
     }
 
@@ -441,7 +444,8 @@ impl Wal {
             self.queue.fresh.push_back(Written::Seal);
         }
         let is_first = self.head == 0 || self.head == u64::MAX;
-        let room = self.segments.back().map_or(0, |segment| segment.named.size).saturating_sub(self.head);
+        let room =
+            self.segments.back().map_or(0, |segment| segment.named.size).saturating_sub(self.head);
         // A preallocated segment may have space for only a part of the pending records.
         let most = MAX_FLUSH.min(self.room.segment_bytes - 2 * BEGINNING);
         let most = if self.head == 0 { room.min(most) } else { most };
@@ -489,8 +493,8 @@ impl Wal {
                 Written::Head(_) | Written::Ballot { .. } | Written::Seal => {}
             }
         }
-        // A value that is still pending must not be repeated here: older ones in later flushes would follow
-        // it.
+        // A value that is still pending must not be repeated here: older ones in later flushes
+        // would follow it.
         let ballot = |record: &Written| match record {
             Written::Ballot { term, vote } => Some((*term, vote.clone())),
             _ => None,
@@ -507,10 +511,16 @@ impl Wal {
                 records.pop();
             }
         }
-        let number = if first { FlushNumber::first_of(segment.named.number) } else { self.last.next() };
+        let number =
+            if first { FlushNumber::first_of(segment.named.number) } else { self.last.next() };
         let file = FileName::Segment(segment.named.number);
-        let (header, parts) =
-            encode(self.salt, self.superblock.names.incarnation, (number, self.last), self.head, &records);
+        let (header, parts) = encode(
+            self.salt,
+            self.superblock.names.incarnation,
+            (number, self.last),
+            self.head,
+            &records,
+        );
         let end = header.end();
         self.metrics.persistence_bytes_written += header.end() - self.head;
         self.ops.ask(DiskOp::Write { file, at: self.head, parts }, Purpose::FlushWrite);
@@ -530,10 +540,12 @@ impl Wal {
         self.superblock.rename = false;
         let mut names = self.superblock.target.clone();
         names.generation += 1;
-        if self.superblock.rotten_slot.is_some_and(|rotten| first_slot(names.generation) != rotten) {
+        if self.superblock.rotten_slot.is_some_and(|rotten| first_slot(names.generation) != rotten)
+        {
             names.generation += 1;
         }
-        for (op, purpose) in naming(&names, 0).into_iter().zip([Purpose::Slot, Purpose::FirstSlot]) {
+        for (op, purpose) in naming(&names, 0).into_iter().zip([Purpose::Slot, Purpose::FirstSlot])
+        {
             self.ops.ask(op, purpose);
         }
         self.superblock.naming = Some(names);

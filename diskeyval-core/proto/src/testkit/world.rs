@@ -1,8 +1,8 @@
 //! Several engines in one process, with the messages between them and a clock that is set by hand.
 //!
-//! Nothing happens by itself. The caller decides which engine takes a turn and when messages arrive, and
-//! handles all effects that do not concern connections. Disks are not included, since each caller needs
-//! another kind.
+//! Nothing happens by itself. The caller decides which engine takes a turn and when messages
+//! arrive, and handles all effects that do not concern connections. Disks are not included, since
+//! each caller needs another kind.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -83,7 +83,11 @@ impl World {
     pub fn perform(&mut self, node: usize, effect: Effect) -> Option<Effect> {
         match effect {
             Effect::Dial { dial, peer, .. } => {
-                let to = self.nodes.iter().position(|node| node.id == peer).expect("a node of this name");
+                let to = self
+                    .nodes
+                    .iter()
+                    .position(|node| node.id == peer)
+                    .expect("a node of this name");
                 self.dial(node, dial, to);
             }
             Effect::Send { conn, bytes } => self.send(conn, bytes),
@@ -142,10 +146,12 @@ impl World {
         }
     }
 
-    /// Closes a connection at this end, and notifies the other one. Returns the messages in transit, from
-    /// this end and to it.
+    /// Closes a connection at this end, and notifies the other one. Returns the messages in
+    /// transit, from this end and to it.
     pub fn close(&mut self, conn: ConnId, why: &str) -> [VecDeque<Bytes>; 2] {
-        let (Some(ours), Some(theirs)) = (self.ends.remove(&conn), self.ends.remove(&other_end(conn))) else {
+        let (Some(ours), Some(theirs)) =
+            (self.ends.remove(&conn), self.ends.remove(&other_end(conn)))
+        else {
             return Default::default();
         };
         let why = CloseReason::Broken(why.into());
@@ -153,7 +159,8 @@ impl World {
         [ours.sent, theirs.sent]
     }
 
-    /// Breaks a connection, and notifies both ends. Returns the messages in transit, from this end and to it.
+    /// Breaks a connection, and notifies both ends. Returns the messages in transit, from this end
+    /// and to it.
     pub fn cut(&mut self, conn: ConnId, why: &str) -> [VecDeque<Bytes>; 2] {
         self.cut_as(conn, &CloseReason::Broken(why.into()))
     }

@@ -1,7 +1,8 @@
 //! Finds the certificates of a file that its first one needs.
 //!
-//! rustls says whether it accepts a chain, but not by which path, and it needs the CA. This search names the
-//! certificate that is at fault, and serves the Redis port, whose CA only its clients may have.
+//! rustls says whether it accepts a chain, but not by which path, and it needs the CA. This search
+//! names the certificate that is at fault, and serves the Redis port, whose CA only its clients may
+//! have.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -24,7 +25,10 @@ pub(super) struct Path<'c> {
 impl<'c> Path<'c> {
     /// Returns the member that expires first.
     pub(super) fn first_to_end(&self) -> &'c Parsed {
-        self.members.iter().min_by_key(|member| member.not_after()).expect("a path has its certificate")
+        self.members
+            .iter()
+            .min_by_key(|member| member.not_after())
+            .expect("a path has its certificate")
     }
 }
 
@@ -52,12 +56,15 @@ impl<'c> Search<'c> {
         let cas = self.cas.iter().chain(self.others.iter().filter(|other| other.is_root()));
         let ended = cas.filter(is_issuer).map(|ca| Path { members: members.clone(), ca: Some(ca) });
         // CAs that have signed each other make a loop.
-        let is_new = |other: &&Parsed| !other.is_root() && !members.iter().any(|one| one.is_same_ca(other));
+        let is_new =
+            |other: &&Parsed| !other.is_root() && !members.iter().any(|one| one.is_same_ca(other));
         let longer = self.others.iter().filter(is_new).filter(is_issuer);
         let longer = longer.map(|issuer| self.extend([&members[..], &[issuer]].concat()));
         let rank = |path: &Path<'_>| {
-            let end = path.first_to_end().not_after().min(path.ca.map_or(u64::MAX, Parsed::not_after));
-            let is_known = path.ca.is_some_and(|ca| self.cas.iter().any(|known| known.is_same_ca(ca)));
+            let end =
+                path.first_to_end().not_after().min(path.ca.map_or(u64::MAX, Parsed::not_after));
+            let is_known =
+                path.ca.is_some_and(|ca| self.cas.iter().any(|known| known.is_same_ca(ca)));
             let is_valid = path.members.iter().all(|member| member.is_valid_at(self.now));
             (is_known && self.are_all_cas_known, is_valid, is_known, end)
         };
@@ -65,8 +72,8 @@ impl<'c> Search<'c> {
         best.unwrap_or(Path { members, ca: None })
     }
 
-    /// Compares the names, and checks the signature if its kind is supported: Redis clients support more
-    /// kinds.
+    /// Compares the names, and checks the signature if its kind is supported: Redis clients support
+    /// more kinds.
     fn has_signed(&self, issuer: &Parsed, certificate: &Parsed) -> bool {
         let (issuer, signed) = (issuer.x509.tbs_certificate(), &certificate.x509);
         if issuer.subject() != signed.tbs_certificate().issuer() {
@@ -78,7 +85,8 @@ impl<'c> Search<'c> {
                 && is_algorithm(&key.algorithm, &algorithm.public_key_alg_id())
         });
         supported.zip(signed_part(&certificate.der)).is_none_or(|(algorithm, message)| {
-            let (key, signature) = (key.subject_public_key.raw_bytes(), signed.signature().raw_bytes());
+            let (key, signature) =
+                (key.subject_public_key.raw_bytes(), signed.signature().raw_bytes());
             algorithm.verify_signature(key, message, signature).is_ok()
         })
     }
@@ -86,7 +94,9 @@ impl<'c> Search<'c> {
 
 /// rustls has the identifiers of algorithms without their outer tag and length.
 fn is_algorithm(algorithm: &AlgorithmIdentifierOwned, id: &[u8]) -> bool {
-    algorithm.to_der().is_ok_and(|der| AnyRef::from_der(&der).is_ok_and(|sequence| sequence.value() == id))
+    algorithm
+        .to_der()
+        .is_ok_and(|der| AnyRef::from_der(&der).is_ok_and(|sequence| sequence.value() == id))
 }
 
 fn signed_part(certificate: &[u8]) -> Option<&[u8]> {

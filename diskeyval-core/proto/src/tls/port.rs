@@ -1,5 +1,5 @@
-//! The certificates of the Redis port. Its clients use other TLS libraries, and may have a CA that the node
-//! lacks.
+//! The certificates of the Redis port. Its clients use other TLS libraries, and may have a CA that
+//! the node lacks.
 
 use alloc::format;
 use alloc::string::String;
@@ -26,12 +26,15 @@ impl PortDates {
     /// Returns the status of the chain, and perhaps of its CA. `now` is in seconds since 1970.
     pub fn status(&self, now: u64) -> Vec<CertificateStatus> {
         let days_left = status(String::new(), self.own.not_after, now).days_left;
-        [CertificateStatus { days_left, ..self.own.clone() }].into_iter().chain(self.ca.status(now)).collect()
+        [CertificateStatus { days_left, ..self.own.clone() }]
+            .into_iter()
+            .chain(self.ca.status(now))
+            .collect()
     }
 }
 
-/// Checks that the first certificate of a chain belongs to the key, and that it and the intermediates that it
-/// needs are valid now.
+/// Checks that the first certificate of a chain belongs to the key, and that it and the
+/// intermediates that it needs are valid now.
 ///
 /// # Errors
 /// The invalid part, `"cert"` or `"key"`, and what is wrong with it.
@@ -47,13 +50,21 @@ pub fn check_port(
     own::check_key(&pair)?;
     let first = pair.cert.first().and_then(Parsed::new);
     let first = first.ok_or(("cert", "it cannot be understood: issue a new one".into()))?;
-    let (others, algorithms) = (Parsed::all(&pair.cert[1..]), provider.signature_verification_algorithms.all);
-    let path = Search { others: &others, cas: &node.cas, are_all_cas_known: false, algorithms, now }
-        .best_path(&first);
+    let (others, algorithms) =
+        (Parsed::all(&pair.cert[1..]), provider.signature_verification_algorithms.all);
+    let path =
+        Search { others: &others, cas: &node.cas, are_all_cas_known: false, algorithms, now }
+            .best_path(&first);
     check_dates("the certificate", &first, now).map_err(|why| ("cert", why))?;
     for intermediate in &path.members[1..] {
-        check_dates(&format!("the intermediate certificate {}", intermediate.subject()), intermediate, now)
-            .map_err(|why| ("cert", format!("{why}. If no client needs it, remove it from the file")))?;
+        check_dates(
+            &format!("the intermediate certificate {}", intermediate.subject()),
+            intermediate,
+            now,
+        )
+        .map_err(|why| {
+            ("cert", format!("{why}. If no client needs it, remove it from the file"))
+        })?;
     }
     let end = path.first_to_end();
     let intermediate = (end.der != first.der).then(|| end.subject());
@@ -62,8 +73,8 @@ pub fn check_port(
     Ok((pair, PortDates { own, ca: CaDates::new(&ca, ca.first()) }))
 }
 
-/// Checks that one of the CA certificates for clients is valid now. An expired one may stay beside its
-/// successor.
+/// Checks that one of the CA certificates for clients is valid now. An expired one may stay beside
+/// its successor.
 ///
 /// # Errors
 /// What is wrong with the one that ends last.

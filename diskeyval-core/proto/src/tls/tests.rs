@@ -7,8 +7,8 @@ mod chains;
 use alloc::vec;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
-    IsCa, KeyPair, KeyUsagePurpose, SanType, date_time_ymd,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, SanType, date_time_ymd,
 };
 use rustls::{
     AlertDescription, ClientConnection, Connection, HandshakeKind, InvalidMessage, ServerConnection,
@@ -46,8 +46,9 @@ fn below(above: &Ca, name: &str, constraints: BasicConstraints) -> Ca {
 /// Issues a certificate for the name after `spiffe://diskeyval/`, with some changes.
 fn issue_with(ca: &Ca, name: &str, change: impl FnOnce(&mut CertificateParams)) -> Tls {
     let mut params = CertificateParams::default();
-    params.subject_alt_names =
-        vec![SanType::URI(format!("{}{name}", crate::identity::URI_PREFIX).try_into().expect("ASCII"))];
+    params.subject_alt_names = vec![SanType::URI(
+        format!("{}{name}", crate::identity::URI_PREFIX).try_into().expect("ASCII"),
+    )];
     params.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     change(&mut params);
@@ -177,8 +178,11 @@ fn nothing_is_resumed() {
     let mut willing_server = ServerConfig::clone(&theirs.server_config());
     willing_server.session_storage = rustls::server::ServerSessionMemoryCache::new(8);
     willing_server.send_tls13_tickets = 2;
-    let willing =
-        Policy { client: Arc::new(willing_client), server: Arc::new(willing_server), ..theirs.clone() };
+    let willing = Policy {
+        client: Arc::new(willing_client),
+        server: Arc::new(willing_server),
+        ..theirs.clone()
+    };
 
     let second = |client: &Policy, server: &Policy| {
         assert_eq!(handshake(client, server), (Ok(()), Ok(())));
@@ -193,7 +197,10 @@ fn nothing_is_resumed() {
     assert_eq!(second(&willing, &willing), Some(HandshakeKind::Resumed));
 
     let server = ours.server_config();
-    assert_eq!((server.send_tls13_tickets, server.max_tls13_tickets, server.max_early_data_size), (0, 0, 0));
+    assert_eq!(
+        (server.send_tls13_tickets, server.max_tls13_tickets, server.max_early_data_size),
+        (0, 0, 0)
+    );
     assert!(!server.session_storage.can_cache() && !server.ticketer.enabled());
     assert!(!ours.client_config().enable_early_data);
 }
@@ -218,7 +225,11 @@ fn the_number_of_intermediates_is_limited() {
         let mut row: Vec<Ca> = Vec::new();
         for number in 0..length {
             let above = row.last().unwrap_or(&root);
-            row.push(below(above, &format!("intermediate {number}"), BasicConstraints::Unconstrained));
+            row.push(below(
+                above,
+                &format!("intermediate {number}"),
+                BasicConstraints::Unconstrained,
+            ));
         }
         let mut tls = issue(row.last().expect("one at least"), "a");
         tls.ca = root.pem();
@@ -246,7 +257,10 @@ fn a_client_of_another_ca_is_refused_after_its_own_handshake() {
     pass(&mut pair.server, &mut pair.client, &mut verdicts.0);
     assert!(!pair.client.is_handshaking(), "it believes to be connected");
     let (client, server) = pair.run();
-    refuses(server, "this end refuses the certificate of the other end: it is signed by no CA in `ca`");
+    refuses(
+        server,
+        "this end refuses the certificate of the other end: it is signed by no CA in `ca`",
+    );
     refuses(client, "the other end refuses our certificate, for it does not know the CA");
     assert!(pair.server.is_handshaking());
 }
@@ -323,8 +337,12 @@ fn of_the_clients_with_one_name_the_earliest_expiry_is_reported() {
     let ca = ca("ca");
     let policy = good(&ca, "n1");
     let until = |name, year| end_at(&policy, &issue_with(&ca, name, ends_in(year)));
-    let shown =
-        [until("client/web", 2100), until("client/web", 2050), until("client/mail", 2100), until("n2", 2040)];
+    let shown = [
+        until("client/web", 2100),
+        until("client/web", 2050),
+        until("client/mail", 2100),
+        until("n2", 2040),
+    ];
     let found = validity::client_certificates(&shown, 0);
     let found: Vec<_> = found.iter().map(|one| (one.name.as_str(), one.not_after)).collect();
     assert_eq!(found, [("mail", 4_102_444_800), ("web", 2_524_608_000)]);
@@ -386,8 +404,10 @@ fn client_hello_of_tls_12() -> Vec<u8> {
     ];
     let extensions = extensions.concat();
     let suites = [0xc0, 0x2b, 0xc0, 0x2f];
-    let sized = |bytes: &[u8]| [&u16::try_from(bytes.len()).expect("small").to_be_bytes(), bytes].concat();
-    let body = [&[3, 3][..], &[7; 32], &[0], &sized(&suites), &[1, 0], &sized(&extensions)].concat();
+    let sized =
+        |bytes: &[u8]| [&u16::try_from(bytes.len()).expect("small").to_be_bytes(), bytes].concat();
+    let body =
+        [&[3, 3][..], &[7; 32], &[0], &sized(&suites), &[1, 0], &sized(&extensions)].concat();
     let message = [&[1, 0][..], &sized(&body)].concat();
     [&[22, 3, 1][..], &sized(&message)].concat()
 }
@@ -428,7 +448,8 @@ fn another_protocol_over_tls_is_refused() {
     refuses(client, "another protocol");
 }
 
-/// TLS allows peers that name no protocol: an HTTPS server with a certificate of our CA, for example.
+/// TLS allows peers that name no protocol: an HTTPS server with a certificate of our CA, for
+/// example.
 #[test]
 fn tls_without_a_protocol_name_is_refused() {
     let ca = ca("ca");
@@ -454,7 +475,10 @@ fn tls_without_a_protocol_name_is_refused() {
 #[test]
 fn the_own_certificate_must_name_this_node() {
     let text = why(&issue(&ca("ca"), "node-2"), "node-1", "cert");
-    assert!(text.contains("certificate of node-2") && text.contains("this node is node-1"), "{text}");
+    assert!(
+        text.contains("certificate of node-2") && text.contains("this node is node-1"),
+        "{text}"
+    );
     assert!(why(&issue(&ca("ca"), "client/x"), "node-1", "cert").contains("the client \"x\""));
     assert!(why(&issue(&ca("ca"), "a/b"), "node-1", "cert").contains("names nobody"));
 }
@@ -492,11 +516,16 @@ fn text_without_pem_is_described() {
     for part in ["cert", "key", "ca"] {
         assert!(with(part, " \n").contains("it is empty"));
         assert!(with(part, "/etc/diskeyval/file.pem").contains("not the name of a file"));
-        assert!(with(part, "-----BEGIN X-----").contains("line 1"), "{}", with(part, "-----BEGIN X-----"));
+        assert!(
+            with(part, "-----BEGIN X-----").contains("line 1"),
+            "{}",
+            with(part, "-----BEGIN X-----")
+        );
     }
     assert!(with("cert", &good.key).contains("it holds PRIVATE KEY, and CERTIFICATE is wanted"));
     assert!(with("key", &good.cert).contains("it holds CERTIFICATE, and PRIVATE KEY is wanted"));
-    let encrypted = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n";
+    let encrypted =
+        "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n";
     assert!(with("key", encrypted).contains("openssl pkey"));
     assert!(with("cert", &good.cert.replace("\nMII", "\n!!!")).contains("line 2"));
     // The PEM text contains something else.
@@ -513,8 +542,8 @@ fn the_key_is_never_shown() {
     let secret = good.key.lines().nth(1).expect("base64");
     let numbers = format!("{:?}", secret.as_bytes());
     let spoilt = |text: &str| {
-        let damages =
-            ["\n-----END", "-----BEGIN", "Y-----", "\n", "KEY"].map(|damage| text.replacen(damage, "~", 1));
+        let damages = ["\n-----END", "-----BEGIN", "Y-----", "\n", "KEY"]
+            .map(|damage| text.replacen(damage, "~", 1));
         damages.into_iter().chain([
             text.replace('\n', "\\n"),
             text.replace('\n', ": "),
@@ -523,9 +552,14 @@ fn the_key_is_never_shown() {
     };
     for text in spoilt(&good.key).chain(spoilt(&format!("{}{}", good.key, good.cert))) {
         for part in ["cert", "key", "ca"] {
-            let Err(error) = Policy::from_pem(&with_part(&good, part, &text), &id("a")) else { continue };
+            let Err(error) = Policy::from_pem(&with_part(&good, part, &text), &id("a")) else {
+                continue;
+            };
             for shown in [format!("{error}"), format!("{error:?}")] {
-                assert!(!shown.contains(&secret[..24]) && !shown.contains(&numbers[1..60]), "{shown}");
+                assert!(
+                    !shown.contains(&secret[..24]) && !shown.contains(&numbers[1..60]),
+                    "{shown}"
+                );
             }
         }
     }
@@ -554,7 +588,8 @@ fn an_invalid_own_certificate_is_refused_with_the_reason() {
     let version = der.windows(5).position(|part| part == [0xa0, 3, 2, 1, 2]).expect("version 3");
     let mut old = der;
     old[version + 4] = 0;
-    let Err(Error::InvalidCertificate(error)) = ParsedCertificate::try_from(&CertificateDer::from(old))
+    let Err(Error::InvalidCertificate(error)) =
+        ParsedCertificate::try_from(&CertificateDer::from(old))
     else {
         panic!("it is refused");
     };
@@ -605,10 +640,14 @@ fn open_connections_are_checked_against_new_cas() {
             matches!(stranger, Err(Error::InvalidCertificate(CertificateError::UnknownIssuer))),
             "{stranger:?}"
         );
-        let expired = issue_with(&ours, "n2", |params| params.not_after = date_time_ymd(2020, 1, 1));
+        let expired =
+            issue_with(&ours, "n2", |params| params.not_after = date_time_ymd(2020, 1, 1));
         let expired = check(&expired, dialled);
         assert!(
-            matches!(expired, Err(Error::InvalidCertificate(CertificateError::ExpiredContext { .. }))),
+            matches!(
+                expired,
+                Err(Error::InvalidCertificate(CertificateError::ExpiredContext { .. }))
+            ),
             "{expired:?}"
         );
         assert_eq!(policy.check_peer(None, dialled), Err(Error::NoCertificatesPresented));
@@ -626,8 +665,10 @@ fn a_policy_reports_when_its_certificates_expire() {
     let end = 3_786_912_000;
     // If a peer shows two certificates, the later one counts. Clients are not listed.
     let until = |name, year| end_at(&policy, &issue_with(&ca, name, ends_in(year)));
-    let told =
-        policy.status_at(end - 86_400, &[until("n2", 2090), until("n2", 2080), until("client/web", 2080)]);
+    let told = policy.status_at(
+        end - 86_400,
+        &[until("n2", 2090), until("n2", 2080), until("client/web", 2080)],
+    );
     assert_eq!(told.peers.len(), 1);
     assert_eq!((&told.own.name[..], told.own.not_after, told.own.days_left), ("n1", end, 1));
     assert_eq!(told.ca.len(), 1);
@@ -646,8 +687,8 @@ fn a_peer_that_also_offers_p_384_gets_a_quicker_key_exchange() {
     let ours = good(&ca, "b");
     for quick in [kx_group::X25519, kx_group::SECP256R1] {
         let wide = CryptoProvider { kx_groups: vec![kx_group::SECP384R1, quick], ..provider() };
-        let theirs =
-            Policy::from_pem_with_provider(&issue(&ca, "a"), &id("a"), wide.into()).expect("a policy");
+        let theirs = Policy::from_pem_with_provider(&issue(&ca, "a"), &id("a"), wide.into())
+            .expect("a policy");
         for mut pair in [Pair::new(&theirs, &ours), Pair::new(&ours, &theirs)] {
             assert_eq!(pair.run(), (Ok(()), Ok(())));
             let group = pair.server.negotiated_key_exchange_group().expect("a group");

@@ -16,8 +16,8 @@ use crate::types::CertificateStatus;
 
 const DAY: i64 = 86_400;
 
-/// When the certificates of a node or client stop being accepted: at the end of the earliest one that is
-/// needed.
+/// When the certificates of a node or client stop being accepted: at the end of the earliest one
+/// that is needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainEnd {
     pub(super) who: Identity,
@@ -28,8 +28,8 @@ pub struct ChainEnd {
 }
 
 impl ChainEnd {
-    /// Finds the end of a chain. `is_accepted` says whether it has a path to a CA at a time, in seconds
-    /// since 1970.
+    /// Finds the end of a chain. `is_accepted` says whether it has a path to a CA at a time, in
+    /// seconds since 1970.
     ///
     /// An intermediate is needed if the chain is refused once it has expired. So spare, renewed and
     /// cross-signed ones count as they do in a handshake, in any order.
@@ -47,12 +47,16 @@ impl ChainEnd {
         let Some(end) = ends.into_iter().find(|end| !is_accepted(end + 1)) else {
             return Some(ChainEnd { who, not_after, intermediate: None });
         };
-        let intermediate = others.iter().find(|other| other.not_after() == end).map(Parsed::subject);
+        let intermediate =
+            others.iter().find(|other| other.not_after() == end).map(Parsed::subject);
         Some(ChainEnd { who, not_after: end, intermediate })
     }
 
     pub(super) fn status(&self, name: String, now: u64) -> CertificateStatus {
-        CertificateStatus { intermediate: self.intermediate.clone(), ..status(name, self.not_after, now) }
+        CertificateStatus {
+            intermediate: self.intermediate.clone(),
+            ..status(name, self.not_after, now)
+        }
     }
 }
 
@@ -81,8 +85,9 @@ pub struct CaDates(Vec<(String, u64, bool)>);
 impl CaDates {
     /// Leaves out a certificate that stands beside its renewal.
     pub(super) fn new(cas: &[Parsed], needed: Option<&Parsed>) -> CaDates {
-        let is_renewed =
-            |ca: &Parsed| cas.iter().any(|other| other.is_same_ca(ca) && other.not_after() > ca.not_after());
+        let is_renewed = |ca: &Parsed| {
+            cas.iter().any(|other| other.is_same_ca(ca) && other.not_after() > ca.not_after())
+        };
         let is_needed = |ca: &Parsed| needed.is_some_and(|needed| needed.is_same_ca(ca));
         let cas = cas.iter().filter(|ca| !is_renewed(ca));
         CaDates(cas.map(|ca| (ca.subject(), ca.not_after(), is_needed(ca))).collect())
@@ -90,7 +95,8 @@ impl CaDates {
 
     /// Returns their status, without those that have expired and are not needed.
     pub fn status(&self, now: u64) -> Vec<CertificateStatus> {
-        let shown = self.0.iter().filter(|(_, not_after, is_needed)| *is_needed || now <= *not_after);
+        let shown =
+            self.0.iter().filter(|(_, not_after, is_needed)| *is_needed || now <= *not_after);
         shown.map(|(name, not_after, _)| status(name.clone(), *not_after, now)).collect()
     }
 }
@@ -101,7 +107,8 @@ pub fn describe_expiry(whose: &str, certificate: &CertificateStatus) -> Option<S
         Some(subject) => format!("the intermediate certificate {subject} of {whose}"),
         None => format!("the certificate of {whose}"),
     };
-    (certificate.days_left < 0).then(|| format!("{which} has expired on {}", date(certificate.not_after)))
+    (certificate.days_left < 0)
+        .then(|| format!("{which} has expired on {}", date(certificate.not_after)))
 }
 
 /// Returns the status of a certificate at a time, in seconds since 1970.
@@ -162,7 +169,8 @@ impl Parsed {
     /// Returns `true` if both have the same subject and key, so that each can stand for the other.
     pub(super) fn is_same_ca(&self, other: &Parsed) -> bool {
         let (one, other) = (self.x509.tbs_certificate(), other.x509.tbs_certificate());
-        one.subject() == other.subject() && one.subject_public_key_info() == other.subject_public_key_info()
+        one.subject() == other.subject()
+            && one.subject_public_key_info() == other.subject_public_key_info()
     }
 }
 

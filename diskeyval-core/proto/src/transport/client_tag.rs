@@ -5,8 +5,8 @@ use serde::Deserialize;
 /// The tag of `Frame::Client` on the wire.
 const CLIENT_FRAME: u8 = 9;
 
-/// The variant of a [`ClientMessage`](super::ClientMessage). The first bytes of a frame show it, however
-/// large the message is.
+/// The variant of a [`ClientMessage`](super::ClientMessage). The first bytes of a frame show it,
+/// however large the message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub(crate) enum ClientTag {
     Hello,
@@ -30,7 +30,8 @@ pub(crate) enum ClientTag {
 }
 
 impl ClientTag {
-    /// Returns the variant of the message whose frame begins so, or `None` if it is a message between nodes.
+    /// Returns the variant of the message whose frame begins so, or `None` if it is a message
+    /// between nodes.
     pub(crate) fn of_head(head: &[u8]) -> Option<ClientTag> {
         let (frame, tag): (u8, ClientTag) = postcard::from_bytes(head).ok()?;
         (frame == CLIENT_FRAME).then_some(tag)
@@ -47,7 +48,8 @@ mod tests {
     /// The error for an unknown variant lists all variants, in their order.
     #[test]
     fn each_message_of_a_client_has_its_tag() {
-        let messages = serde_json::from_str::<ClientMessage>("\"?\"").expect_err("no variant").to_string();
+        let messages =
+            serde_json::from_str::<ClientMessage>("\"?\"").expect_err("no variant").to_string();
         let tags = serde_json::from_str::<ClientTag>("\"?\"").expect_err("no variant").to_string();
         assert!(tags.contains("`OutOfMemory`"), "{tags}");
         assert_eq!(tags, messages);

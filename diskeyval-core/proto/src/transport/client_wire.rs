@@ -14,20 +14,23 @@ use super::WriteRejection;
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup, Lookups,
-    MAX_KNOWN, MAX_OPERATIONS, Member, MemberStatus, NodeId, Position, RangeLookup, RangeQuery,
-    ReplicaDetails, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update, Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup,
+    Lookups, MAX_KNOWN, MAX_OPERATIONS, Member, MemberStatus, NodeId, Position, RangeLookup,
+    RangeQuery, ReplicaDetails, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update,
+    Versioned,
 };
 
-/// The lowest and highest supported version of these messages: that of the release before, and that of this one.
+/// The lowest and highest supported version of these messages: that of the release before, and that
+/// of this one.
 pub(crate) const CLIENT_VERSIONS: (u16, u16) = (7, 8);
 
-/// The most keys of one question, and their bytes with three more for each. Every node takes a message of this size.
+/// The most keys of one question, and their bytes with three more for each. Every node takes a
+/// message of this size.
 pub(crate) const MOST_LOOKED_UP: usize = 1 << 14;
 pub(crate) const MOST_LOOKED_UP_BYTES: usize = 1 << 20;
 
-/// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
-/// cannot be refused once it is found.
+/// The most first pages, and the most next pages, that one client can wait for. All may be found in
+/// one turn, and a next page cannot be refused once it is found.
 pub(crate) const MAX_PAGES_BY_STAGE: [usize; 2] = [256, 16];
 
 /// A message. Those of the client come first, then those of the node.
@@ -35,13 +38,15 @@ pub(crate) const MAX_PAGES_BY_STAGE: [usize; 2] = [256, 16];
 pub(crate) enum ClientMessage {
     /// The first message. `Welcome` or a goodbye is the answer.
     Hello { versions: (u16, u16), key: ClientKey },
-    /// Grant a session that lives for so many milliseconds, or renew this one. `Session` is the answer.
+    /// Grant a session that lives for so many milliseconds, or renew this one. `Session` is the
+    /// answer.
     OpenSession { session: Option<LeaseId>, ttl: u64 },
     /// The session is not needed any more.
     EndSession { session: LeaseId },
     /// Carry out the batch in this log entry within so many milliseconds. `Written` is the answer.
     Write { attempt: u32, within: u64, entry: Bytes },
-    /// Answer this question within so many milliseconds, from a state that is not older than this revision.
+    /// Answer this question within so many milliseconds, from a state that is not older than this
+    /// revision.
     Ask { question: u64, within: u64, seen: u64, what: ClientQuestion },
 
     /// The first message of the node, with the members that it knows.
@@ -64,16 +69,19 @@ pub(crate) enum ClientMessage {
     /// As `Written`, for a write that was refused because of the quota of this member.
     OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
 
-    /// The first message of an observer, which has the certificate of a node. It wants the entries of this cluster after
-    /// `after`. `Welcome` or a goodbye is the answer.
+    /// The first message of an observer, which has the certificate of a node. It wants the entries
+    /// of this cluster after `after`. `Welcome` or a goodbye is the answer.
     Observe { versions: (u16, u16), cluster: ClusterId, after: Index },
-    /// For an observer: the next committed entries, as in an append. Each comes before any answer that depends on it.
+    /// For an observer: the next committed entries, as in an append. Each comes before any answer
+    /// that depends on it.
     Entries { first: Index, entries: Bytes },
     /// For an observer: the next bytes of a snapshot, in place of entries.
     State { bytes: Bytes, done: bool },
-    /// For an observer: the leader that the node knows, after the entries that the node has applied. A new term also comes before them.
+    /// For an observer: the leader that the node knows, after the entries that the node has
+    /// applied. A new term also comes before them.
     LedBy { id: Option<NodeId>, term: Term },
-    /// As `Written`, for a write that was refused as that of a member can be. A client only gets `NotYet`, for a write of level 4.
+    /// As `Written`, for a write that was refused as that of a member can be. A client only gets
+    /// `NotYet`, for a write of level 4.
     Rejected { seq: u64, attempt: u32, why: Rejection },
     /// From an observer: what people shall see of it, after the welcome and after each change.
     Describe(Box<Description>),
@@ -204,7 +212,8 @@ pub(crate) enum ClientReply {
 }
 
 impl ClientReply {
-    /// Returns the reply to a question for keys and ranges. Without a range, it is one that every version has.
+    /// Returns the reply to a question for keys and ranges. Without a range, it is one that every
+    /// version has.
     pub(crate) fn of_lookups(Lookups { revision, keys, ranges }: Lookups) -> ClientReply {
         let keys = Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>());
         if ranges.is_empty() {
@@ -278,13 +287,19 @@ pub(crate) struct FoundRange {
 
 impl From<RangeLookup> for FoundRange {
     fn from(RangeLookup { count, pairs }: RangeLookup) -> FoundRange {
-        FoundRange { count, pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect() }
+        FoundRange {
+            count,
+            pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect(),
+        }
     }
 }
 
 impl From<FoundRange> for RangeLookup {
     fn from(FoundRange { count, pairs }: FoundRange) -> RangeLookup {
-        RangeLookup { count, pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect() }
+        RangeLookup {
+            count,
+            pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect(),
+        }
     }
 }
 
@@ -328,7 +343,9 @@ impl From<Status> for NodeStatus {
 }
 
 impl From<NodeStatus> for Status {
-    fn from(NodeStatus { status, state_bytes, log_limit, details, revision_ages }: NodeStatus) -> Status {
+    fn from(
+        NodeStatus { status, state_bytes, log_limit, details, revision_ages }: NodeStatus,
+    ) -> Status {
         let members = status.members.into_iter().zip(details).map(|(member, details)| {
             let MemberDetails { quota_bytes, version, lag, snapshot_bytes } = details;
             MemberStatus { quota_bytes, version, lag, snapshot_bytes, ..member }
@@ -337,8 +354,8 @@ impl From<NodeStatus> for Status {
     }
 }
 
-/// A list in an answer, still encoded. Only the client that has asked decodes it: its items can take many times the memory of
-/// their bytes, and a client could send a node such an answer, too.
+/// A list in an answer, still encoded. Only the client that has asked decodes it: its items can
+/// take many times the memory of their bytes, and a client could send a node such an answer, too.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Packed<T> {
     bytes: Bytes,
@@ -353,7 +370,10 @@ impl<T: Serialize + DeserializeOwned> Packed<T> {
 
     /// Returns `None` if it is no such list.
     pub(crate) fn unpack(&self) -> Option<Vec<T>> {
-        postcard::take_from_bytes(&self.bytes).ok().filter(|(_, rest)| rest.is_empty()).map(|(list, _)| list)
+        postcard::take_from_bytes(&self.bytes)
+            .ok()
+            .filter(|(_, rest)| rest.is_empty())
+            .map(|(list, _)| list)
     }
 }
 

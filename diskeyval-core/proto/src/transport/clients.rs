@@ -1,7 +1,7 @@
 //! Connections of clients: programs that use the store and are no members.
 //!
-//! A client speaks only for itself: none of its messages reaches consensus. It says hello first, and asks then; each request
-//! gets one answer.
+//! A client speaks only for itself: none of its messages reaches consensus. It says hello first,
+//! and asks then; each request gets one answer.
 
 mod observers;
 
@@ -22,7 +22,9 @@ use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::mutate;
 use crate::small::SmallMap;
-use crate::types::{ClientKey, CloseReason, ConnId, Description, Index, Instant, Level, Member, Membership};
+use crate::types::{
+    ClientKey, CloseReason, ConnId, Description, Index, Instant, Level, Member, Membership,
+};
 pub(crate) use observers::Queued;
 use observers::{Feed, Observers};
 
@@ -107,7 +109,8 @@ impl ClientLink {
         if self.unsent > 0 { silent.min(self.last_read + PATIENCE) } else { silent }
     }
 
-    /// Queues the members if they have changed since the last message about them. A client that has much to read gets them later.
+    /// Queues the members if they have changed since the last message about them. A client that has
+    /// much to read gets them later.
     fn tell_members(&mut self, at: Index, members: &Membership) {
         let has_changed = self.key.is_some() && self.members != at;
         let is_due = has_changed && self.answers.is_empty();
@@ -121,10 +124,14 @@ impl ClientLink {
     /// Encodes the next answers, as many as may be on their way.
     fn encode(&mut self) {
         while self.unsent + self.out.len() < MOST_UNSENT
-            && let Some(queued) = self.answers.pop_front_if(|next| !matches!(next, Queued::State(_)))
+            && let Some(queued) =
+                self.answers.pop_front_if(|next| !matches!(next, Queued::State(_)))
         {
             self.waiting -= queued.bytes();
-            queued.into_message().into_iter().for_each(|message| wire::write_client(&mut self.out, message));
+            queued
+                .into_message()
+                .into_iter()
+                .for_each(|message| wire::write_client(&mut self.out, message));
         }
     }
 }
@@ -154,7 +161,10 @@ impl ClientLinks {
 
     /// Returns the processes that have described themselves, by their keys.
     pub(crate) fn processes(&self) -> SmallMap<u128, &str> {
-        self.links.values().filter_map(|link| Some((link.key?.0, link.process.as_deref()?))).collect()
+        self.links
+            .values()
+            .filter_map(|link| Some((link.key?.0, link.process.as_deref()?)))
+            .collect()
     }
 
     /// Adds a rule.
@@ -177,9 +187,14 @@ impl ClientLinks {
         self.links.get(&conn).is_some_and(|link| link.unsent + link.waiting < MOST_UNSENT)
     }
 
-    /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
+    /// Returns the bytes of the answers that clients have not read. The time grows with the number
+    /// of clients.
     pub(crate) fn unread_bytes(&self) -> usize {
-        self.links.values().filter(|link| link.feed.is_none()).map(|link| link.waiting + link.unsent).sum()
+        self.links
+            .values()
+            .filter(|link| link.feed.is_none())
+            .map(|link| link.waiting + link.unsent)
+            .sum()
     }
 
     /// Returns the bytes of entries that wait for observers.
@@ -187,7 +202,8 @@ impl ClientLinks {
         self.links.values().filter(|link| link.feed.is_some()).map(|link| link.waiting).sum()
     }
 
-    /// Returns `true` if another answer may wait for a client: it has little to read, or all clients have less than `limit`.
+    /// Returns `true` if another answer may wait for a client: it has little to read, or all
+    /// clients have less than `limit`.
     pub(crate) fn has_room(&self, conn: ConnId, limit: usize) -> bool {
         self.links.get(&conn).is_none_or(|link| link.waiting < MOST_UNSENT || link.feed.is_some())
             || self.unread_bytes() < limit
@@ -227,8 +243,9 @@ impl ClientLinks {
         // Others may end earlier than the first one, but no connection is kept for long.
         let later = self.links.values().map(ClientLink::ends_at).filter(|at| *at > now).min();
         self.until = later.map(|at| at.min(now + PATIENCE));
-        let why =
-            |link: &ClientLink| if link.unsent > 0 { CloseReason::NotReading } else { CloseReason::Silent };
+        let why = |link: &ClientLink| {
+            if link.unsent > 0 { CloseReason::NotReading } else { CloseReason::Silent }
+        };
         let overdue = self.links.iter().filter(|(_, link)| link.ends_at() <= now);
         overdue.map(|(conn, link)| (*conn, why(link))).collect()
     }
@@ -272,7 +289,8 @@ impl Transport {
         if let Some(why) = self.clients.refuses(name, self.limits.clients()) {
             self.metrics.links_refused += 1;
             // Alerts read these two. They leave out the refusals of a node that starts or stops.
-            self.metrics.connections_turned_away += u64::from(matches!(why, CloseReason::ManyClients { .. }));
+            self.metrics.connections_turned_away +=
+                u64::from(matches!(why, CloseReason::ManyClients { .. }));
             self.metrics.handshakes_refused += u64::from(why == CloseReason::NotANode);
             return self.refuse(conn, Identity::Client(name.to_string()), why);
         }
@@ -300,14 +318,20 @@ impl Transport {
                     return;
                 }
                 Ok(Some(body)) => Frame::parse(&body).map_err(|_| CloseReason::Malformed),
-                // A client does not know the limits of its node. After a close, it would send the write again until its timeout.
+                // A client does not know the limits of its node. After a close, it would send the
+                // write again until its timeout.
                 Err(TooLarge { size, limit }) if link.key.is_some() && size <= MAX_FRAME => {
-                    let Some(start) = link.decoder.start_of_body(wire::START_OF_CLIENT_WRITE) else { return };
+                    let Some(start) = link.decoder.start_of_body(wire::START_OF_CLIENT_WRITE)
+                    else {
+                        return;
+                    };
                     if let Some((seq, attempt)) = wire::numbers_of_client_write(&start) {
                         link.refused_bytes = LENGTH + size;
-                        let (limit, max_value) = (self.limits.largest_write(), self.limits.max_value);
+                        let (limit, max_value) =
+                            (self.limits.largest_write(), self.limits.max_value);
                         let why = alloc::format!(
-                            "the write has {size} bytes, and the limit is {limit}, or {max_value} for a value"
+                            "the write has {size} bytes, and the limit is {limit}, or {max_value} \
+                             for a value"
                         );
                         let result = Err(Failure::Refused(why, false));
                         self.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
@@ -345,12 +369,16 @@ impl Transport {
                 }
                 self.welcome(conn, version, key)?;
             }
-            Frame::Client(ClientMessage::Describe(description)) if let Some(feed) = &mut link.feed => {
-                feed.description = Some(*description).filter(Description::is_valid).unwrap_or_default();
+            Frame::Client(ClientMessage::Describe(description))
+                if let Some(feed) = &mut link.feed =>
+            {
+                feed.description =
+                    Some(*description).filter(Description::is_valid).unwrap_or_default();
             }
             Frame::Client(ClientMessage::Describe(description)) if link.key.is_some() => {
-                link.process =
-                    Some(*description).filter(Description::is_valid).and_then(|valid| valid.host_name);
+                link.process = Some(*description)
+                    .filter(Description::is_valid)
+                    .and_then(|valid| valid.host_name);
             }
             Frame::Client(message) if link.key.is_some() => {
                 self.delivered.push_back(Delivery::Client(conn, message));
@@ -360,8 +388,14 @@ impl Transport {
         Ok(())
     }
 
-    /// Returns the highest version that a client and this node both speak. If there is none, the operator of the node learns it, too.
-    fn common_version(&mut self, who: Identity, theirs: (u16, u16), lowest: u16) -> Result<u16, CloseReason> {
+    /// Returns the highest version that a client and this node both speak. If there is none, the
+    /// operator of the node learns it, too.
+    fn common_version(
+        &mut self,
+        who: Identity,
+        theirs: (u16, u16),
+        lowest: u16,
+    ) -> Result<u16, CloseReason> {
         let version = Level::of_protocol(self.highest_version()).client_version().min(theirs.1);
         if version < lowest.max(theirs.0) {
             self.report_refusal(who, CloseReason::Version { theirs });
@@ -374,7 +408,8 @@ impl Transport {
         let Some(link) = self.clients.links.get_mut(&conn) else { return Ok(()) };
         let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
         link.key = Some(key);
-        link.decoder.set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
+        link.decoder
+            .set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
         let mut members = Vec::new();
         if let Some((at, present)) = &self.members.applied {
             (link.members, members) = (*at, with_address(present));
@@ -425,8 +460,13 @@ impl Transport {
             let is_kept = |link: &ClientLink| {
                 link.feed.is_some() || link.key.is_none() && self.clients.redirect.is_some()
             };
-            let conns: Vec<ConnId> =
-                self.clients.links.iter().filter(|(_, link)| !is_kept(link)).map(|(conn, _)| *conn).collect();
+            let conns: Vec<ConnId> = self
+                .clients
+                .links
+                .iter()
+                .filter(|(_, link)| !is_kept(link))
+                .map(|(conn, _)| *conn)
+                .collect();
             conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
         }
         self.clients.refusal = refusal;

@@ -17,15 +17,18 @@ impl Transport {
         boot: u128,
     ) -> Authenticity {
         let Some(replicas) = &mut self.replicas else { return Authenticity::Original };
-        let address =
-            self.members.latest.as_ref().and_then(|(_, members)| members.member(id)?.address.as_ref());
+        let address = self
+            .members
+            .latest
+            .as_ref()
+            .and_then(|(_, members)| members.member(id)?.address.as_ref());
         let result = replicas.check_process(Process { id, incarnation, boot, address }, self.now);
         self.idle.take_if(|_| result != Authenticity::Original);
         result
     }
 
-    /// Closes a connection unless both ends are known to be originals, and returns `true` then. A peer that
-    /// is no copy tries again.
+    /// Closes a connection unless both ends are known to be originals, and returns `true` then. A
+    /// peer that is no copy tries again.
     pub(super) fn refuse_copy(&mut self, conn: ConnId, hello: &Hello) -> bool {
         if hello.cluster.is_none() || hello.cluster != self.hello.cluster {
             return false;
@@ -38,14 +41,17 @@ impl Transport {
                 if let Some(link) = self.links.get_mut(&conn) {
                     wire::write_goodbye(&mut link.out, &alloc::format!("{COPY_OF}{original}"));
                 }
-                self.close_without_goodbye(conn, CloseReason::NameInUse { holder: hello.incarnation });
+                self.close_without_goodbye(
+                    conn,
+                    CloseReason::NameInUse { holder: hello.incarnation },
+                );
             }
         }
         true
     }
 
-    /// Takes the goodbye of a member that has found the original of this process. That member forgets this
-    /// when it restarts.
+    /// Takes the goodbye of a member that has found the original of this process. That member
+    /// forgets this when it restarts.
     pub(super) fn note_original(&mut self, goodbye: &str) {
         let original = goodbye.strip_prefix(COPY_OF).and_then(|address| address.parse().ok());
         if let Some((replicas, original)) = self.replicas.as_mut().zip(original) {
@@ -61,7 +67,9 @@ impl Transport {
     /// Closes all links if this process turns out to be a copy.
     pub(super) fn check_own_process(&mut self) {
         let Hello { incarnation, boot, cluster: Some(_), .. } = self.hello else { return };
-        if let Authenticity::Cloned(_) = self.check_process(&self.hello.node.clone(), incarnation, boot) {
+        if let Authenticity::Cloned(_) =
+            self.check_process(&self.hello.node.clone(), incarnation, boot)
+        {
             let links: Vec<ConnId> = self.peers.values().filter_map(|peer| peer.link).collect();
             links.into_iter().for_each(|conn| self.close(conn, CloseReason::NotServing));
         }

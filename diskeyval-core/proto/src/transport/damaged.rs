@@ -13,21 +13,25 @@ pub(super) const DAMAGED: &str = "a file of it is corrupted, and it does not tak
 
 impl Transport {
     /// Accepts connections as a damaged node. `cluster` is its cluster id, if it knows that.
-    pub(crate) fn set_ready_as_damaged(&mut self, incarnation: Incarnation, cluster: Option<ClusterId>) {
+    pub(crate) fn set_ready_as_damaged(
+        &mut self,
+        incarnation: Incarnation,
+        cluster: Option<ClusterId>,
+    ) {
         self.hello.damaged = true;
         self.hello.cluster = cluster;
         self.last_member_link = self.now;
         self.set_ready(incarnation);
     }
 
-    /// Returns `true` if there was no link to a member for an election timeout. Provisional peers do not
-    /// count.
+    /// Returns `true` if there was no link to a member for an election timeout. Provisional peers
+    /// do not count.
     pub(crate) fn has_no_member_link(&self) -> bool {
         self.now.since(self.last_member_link) >= self.timeouts.election
     }
 
-    /// Closes all links because the node continues with a new incarnation and a new boot id. It refuses
-    /// connections until it is ready.
+    /// Closes all links because the node continues with a new incarnation and a new boot id. It
+    /// refuses connections until it is ready.
     pub(crate) fn restart(&mut self, boot: u128, why: CloseReason) {
         self.close_all(&why);
         self.delivered.clear();
@@ -37,7 +41,8 @@ impl Transport {
         self.set_not_ready(why);
     }
 
-    /// Closes all links, and refuses connections until the node is [ready](Transport::set_ready) again.
+    /// Closes all links, and refuses connections until the node is [ready](Transport::set_ready)
+    /// again.
     pub(crate) fn close_all(&mut self, why: &CloseReason) {
         let conns: Vec<ConnId> = self.links.keys().copied().collect();
         for conn in conns {
@@ -62,12 +67,13 @@ impl Transport {
 
     /// Returns the link to a member, if it may carry this message.
     pub(super) fn link_for(&mut self, to: &NodeId, message: &Outgoing) -> Option<&mut Link> {
-        let is_reset_permission = matches!(message, Outgoing::LeaderMessage(LeaderMessage::Offer { .. }, _));
+        let is_reset_permission =
+            matches!(message, Outgoing::LeaderMessage(LeaderMessage::Offer { .. }, _));
         self.link_to(to).filter(|link| link.is_damaged() == is_reset_permission)
     }
 
-    /// Returns the link to a member, if it may carry this service message and the peer's version supports
-    /// it. Damaged nodes only get the member list.
+    /// Returns the link to a member, if it may carry this service message and the peer's version
+    /// supports it. Damaged nodes only get the member list.
     pub(super) fn link_for_service(&mut self, to: &NodeId, service: &Service) -> Option<&mut Link> {
         let is_for_all = matches!(service, Service::Members { .. });
         let version = service.version();

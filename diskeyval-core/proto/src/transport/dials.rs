@@ -11,8 +11,8 @@ pub(super) struct Dials {
 }
 
 impl Dials {
-    /// Creates the list. The configured address comes first, so that a whole cluster can be moved to new
-    /// addresses.
+    /// Creates the list. The configured address comes first, so that a whole cluster can be moved
+    /// to new addresses.
     pub(super) fn to(listed: Option<&Address>, kept: Option<&Address>) -> Dials {
         let first = listed.or(kept).cloned();
         let second = kept.filter(|kept| Some(*kept) != first.as_ref()).cloned();

@@ -54,15 +54,18 @@ impl FrameDecoder {
         self.partial.len() + self.pieces.iter().map(Bytes::len).sum::<usize>()
     }
 
-    /// Returns `true` if a long frame has begun to arrive. Call this after all complete frames were taken.
+    /// Returns `true` if a long frame has begun to arrive. Call this after all complete frames were
+    /// taken.
     pub(crate) fn is_in_long_frame(&self) -> bool {
         self.partial.len() >= LONG
     }
 
-    /// Returns the first `len` bytes of the next body, if they have arrived. It may be beyond the limit.
+    /// Returns the first `len` bytes of the next body, if they have arrived. It may be beyond the
+    /// limit.
     pub(crate) fn start_of_body(&self, len: usize) -> Option<Vec<u8>> {
         let unread = self.partial.iter().chain(self.pieces.iter().flatten());
-        Some(unread.skip(LENGTH).take(len).copied().collect()).filter(|start: &Vec<u8>| start.len() == len)
+        Some(unread.skip(LENGTH).take(len).copied().collect())
+            .filter(|start: &Vec<u8>| start.len() == len)
     }
 
     /// Drops up to `count` bytes of the stream. Returns how many of them have not arrived yet.
@@ -81,8 +84,8 @@ impl FrameDecoder {
         count
     }
 
-    /// Returns the body of the next frame, if it is complete. Nothing is allocated for a frame beyond the
-    /// limit; for others, memory grows with the received bytes.
+    /// Returns the body of the next frame, if it is complete. Nothing is allocated for a frame
+    /// beyond the limit; for others, memory grows with the received bytes.
     pub(crate) fn next(&mut self) -> Result<Option<Bytes>, TooLarge> {
         if self.partial.is_empty() {
             let Some(piece) = self.pieces.front_mut() else { return Ok(None) };

@@ -18,13 +18,17 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::types::error::PUT_BACK;
 use crate::types::{CloseReason, ConnId, Membership, NodeId};
 
-/// How many election timeouts one of two processes with the same node id stays linked if there is no
-/// leader. After that, the other one gets its turn.
+/// How many election timeouts one of two processes with the same node id stays linked if there is
+/// no leader. After that, the other one gets its turn.
 const TURN: u32 = 4;
 
 impl Transport {
     /// Checks the identity in the certificate, before any message is exchanged.
-    pub(super) fn check_identity(&mut self, who: &Identity, origin: Origin) -> Result<NodeId, CloseReason> {
+    pub(super) fn check_identity(
+        &mut self,
+        who: &Identity,
+        origin: Origin,
+    ) -> Result<NodeId, CloseReason> {
         if let Origin::Dialled(dial) = origin {
             let dialled = self.peers.iter_mut().find(|(_, peer)| peer.dial == Dial::Asked(dial));
             let Some((wanted, peer)) = dialled else { return Err(CloseReason::Replaced) };
@@ -48,13 +52,16 @@ impl Transport {
         }
     }
 
-    /// Decodes a frame and acts on it. A decoded frame is large, so those that writes need are not passed from call to call.
+    /// Decodes a frame and acts on it. A decoded frame is large, so those that writes need are not
+    /// passed from call to call.
     pub(super) fn receive_frame(&mut self, conn: ConnId, body: &Bytes) -> Result<(), CloseReason> {
         let Some(link) = self.links.get(&conn) else { return Ok(()) };
         let partner = link.partner();
         match Frame::parse(body) {
             // A damaged node must not send any of these.
-            Ok(Frame::Raft(_) | Frame::Service(..)) if partner.is_some_and(|partner| partner.damaged) => {
+            Ok(Frame::Raft(_) | Frame::Service(..))
+                if partner.is_some_and(|partner| partner.damaged) =>
+            {
                 return Err(CloseReason::OutOfPlace);
             }
             Ok(Frame::Raft(message)) if partner.is_some() => {
@@ -89,7 +96,8 @@ impl Transport {
             self.delivered.push_back(Delivery::Raft(link.who.clone(), message.clone()));
             return Ok(());
         }
-        let by_provisional = |who: &NodeId| self.peers.get(who).is_none_or(|peer| peer.is_provisional);
+        let by_provisional =
+            |who: &NodeId| self.peers.get(who).is_none_or(|peer| peer.is_provisional);
         match (&link.phase, frame) {
             (Phase::AwaitHello, Frame::Probe(probe)) => {
                 let from = link.who.clone();
@@ -99,24 +107,28 @@ impl Transport {
                 let from = link.who.clone();
                 self.take_answer(conn, &from, probe);
             }
-            (Phase::AwaitProbe { said: Some(_), .. }, Frame::Service(Service::Placement(placement), _)) => {
-                self.take_placement(conn, placement)
-            }
+            (
+                Phase::AwaitProbe { said: Some(_), .. },
+                Frame::Service(Service::Placement(placement), _),
+            ) => self.take_placement(conn, placement),
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::Service(Service::Init(intent), _)) => {
                 self.take_intent(conn, intent)
             }
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::ProbeDetails(details)) => {
                 self.take_details(conn, details)
             }
-            (Phase::AwaitHello, Frame::Client(ClientMessage::Observe { versions, cluster, after })) => {
+            (
+                Phase::AwaitHello,
+                Frame::Client(ClientMessage::Observe { versions, cluster, after }),
+            ) => {
                 self.observer_opened(conn, versions, cluster, after)?;
             }
             (Phase::AwaitHello, Frame::Hello(_)) if link.who == self.hello.node => {
                 return Err(CloseReason::OwnName);
             }
             (Phase::AwaitHello, Frame::Hello(hello)) => {
-                // The welcome is sent even if the hello is refused, so that the peer can check it and
-                // report the reason.
+                // The welcome is sent even if the hello is refused, so that the peer can check it
+                // and report the reason.
                 let version = self.hello.versions.1.min(hello.versions.1);
                 wire::write_welcome(&mut link.out, version, self.hello.clone());
                 link.seated_then = self.hello.seated;
@@ -158,8 +170,8 @@ impl Transport {
                 }
                 self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
             }
-            // The peer may have applied less than this node, and refer to a time before this node was
-            // added, or added again.
+            // The peer may have applied less than this node, and refer to a time before this node
+            // was added, or added again.
             (Phase::Up(_) | Phase::AwaitConfirm(_), Frame::Removed { by }) => {
                 let member_by = self.hello.seated.max(self.hello.named);
                 if member_by.is_some_and(|member_by| by > member_by) {
@@ -175,7 +187,9 @@ impl Transport {
                 self.note_original(&reason);
                 self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
             }
-            (_, Frame::Goodbye { reason }) => self.close_without_goodbye(conn, CloseReason::Goodbye(reason)),
+            (_, Frame::Goodbye { reason }) => {
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason))
+            }
             _ => return Err(CloseReason::OutOfPlace),
         }
         Ok(())
@@ -207,8 +221,8 @@ impl Transport {
             self.accept_provisional(hello)?;
         }
         let Some(link) = self.links.get_mut(&conn) else { return Err(CloseReason::OutOfPlace) };
-        // The peer was admitted and has been replaced without knowing it yet. An incarnation that waits for
-        // admission was never admitted.
+        // The peer was admitted and has been replaced without knowing it yet. An incarnation that
+        // waits for admission was never admitted.
         if let (Some(then), Some((now, members))) = (hello.seated, &self.members.applied)
             && then < *now
             && members.has_replaced(&link.who, hello.incarnation)
@@ -228,10 +242,11 @@ impl Transport {
         })
     }
 
-    /// Completes the handshake. There is one link for each pair of nodes. If there are two, the one with
-    /// more certificate renewals is kept, as both ends count them alike. Otherwise it is the newer one if
-    /// the same node has dialled both, and else the one that the node with the smaller id has dialled. A
-    /// living link yields to another process with the same directory only if it leads to a copy.
+    /// Completes the handshake. There is one link for each pair of nodes. If there are two, the one
+    /// with more certificate renewals is kept, as both ends count them alike. Otherwise it is the
+    /// newer one if the same node has dialled both, and else the one that the node with the smaller
+    /// id has dialled. A living link yields to another process with the same directory only if it
+    /// leads to a copy.
     fn establish(&mut self, conn: ConnId, partner: Partner) -> Result<(), CloseReason> {
         if partner.version < self.hello.versions.0 {
             // The cluster was upgraded during the handshake.
@@ -240,39 +255,49 @@ impl Transport {
         let Some(link) = self.links.get(&conn) else { return Ok(()) };
         let (who, dialled_by_us) = (link.who.clone(), link.dialled_by_us);
         let former = self.peers.get(&who).and_then(|peer| peer.link);
-        let other =
-            self.partner_of(&who).filter(|it| it.boot != partner.boot).map(|it| (it.incarnation, it.boot));
+        let other = self
+            .partner_of(&who)
+            .filter(|it| it.boot != partner.boot)
+            .map(|it| (it.incarnation, it.boot));
         let leads_to_copy = other.is_some_and(|(incarnation, boot)| {
             matches!(self.check_process(&who, incarnation, boot), Authenticity::Cloned(_))
         });
-        if let Some((former, old)) = former.and_then(|former| Some((former, self.links.get(&former)?))) {
+        if let Some((former, old)) =
+            former.and_then(|former| Some((former, self.links.get(&former)?)))
+        {
             let holder = old.partner().unwrap_or(&partner);
-            // The admitted incarnation takes precedence. Without a member list, the claims in the hellos
-            // decide.
+            // The admitted incarnation takes precedence. Without a member list, the claims in the
+            // hellos decide.
             let members = self.members.latest.as_ref().map(|(_, members)| members);
             mutate!(members, AppliedMembersRank => self.members.applied.as_ref().map(|(_, members)| members));
             let rank = |process: &Partner| {
                 let is_seated = |members: &Membership| members.admits(&who, process.incarnation);
                 (members.is_some_and(is_seated), process.named)
             };
-            // Followers only ping each other. If this node leads, or may have to elect a leader, it needs to
-            // know sooner.
+            // Followers only ping each other. If this node leads, or may have to elect a leader, it
+            // needs to know sooner.
             let expects_only_pings =
                 self.leadership.is_known && self.now < self.leadership.followers_answer_from;
-            let silence_timeout = if expects_only_pings { self.timeouts.rpc } else { self.timeouts.election };
+            let silence_timeout =
+                if expects_only_pings { self.timeouts.rpc } else { self.timeouts.election };
             mutate!(silence_timeout, QuietProcessIsDead => self.timeouts.election);
             let is_alive = self.now.since(old.last_received) < silence_timeout;
-            // The log of this node may be outdated, and the other process may be the leader, which could
-            // otherwise never tell.
+            // The log of this node may be outdated, and the other process may be the leader, which
+            // could otherwise never tell.
             let had_its_turn = !self.leadership.is_known
                 && self.now.since(old.established_at) >= self.timeouts.election * TURN;
             let holds = is_alive && !had_its_turn;
             mutate!(holds, NameIsHeldForEver => is_alive);
-            if holder.incarnation != partner.incarnation && holds && rank(&partner) <= rank(holder) {
+            if holder.incarnation != partner.incarnation && holds && rank(&partner) <= rank(holder)
+            {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
             // A copy of a directory has the same incarnation.
-            if holder.incarnation == partner.incarnation && other.is_some() && is_alive && !leads_to_copy {
+            if holder.incarnation == partner.incarnation
+                && other.is_some()
+                && is_alive
+                && !leads_to_copy
+            {
                 return Err(CloseReason::NameInUse { holder: holder.incarnation });
             }
             let dialled_by_smaller = dialled_by_us == (self.hello.node < who);

@@ -1,4 +1,5 @@
-//! The kinds of messages, by name and number. Flight recordings contain the numbers, so new kinds are added at the end.
+//! The kinds of messages, by name and number. Flight recordings contain the numbers, so new kinds
+//! are added at the end.
 
 use super::Frame;
 use super::service::TABLE;
@@ -89,11 +90,13 @@ mod tests {
 
     #[test]
     fn released_kinds_keep_their_numbers() {
-        let released = "hello welcome confirm goodbye ping append commit heartbeat timeout-now pre-vote-request vote-request \
-             pre-vote vote appended conflict confirmed open-session write refused read-index read-at read-refused \
-             snapshot received transfer not-transferred offer change-members members-changed members-not-changed \
-             members removed room too-new client watching limits out-of-memory probe ending no-successor program \
-             replicated lags probe-details introduction";
+        let released = "hello welcome confirm goodbye ping append commit heartbeat timeout-now \
+                        pre-vote-request vote-request pre-vote vote appended conflict confirmed \
+                        open-session write refused read-index read-at read-refused snapshot \
+                        received transfer not-transferred offer change-members members-changed \
+                        members-not-changed members removed room too-new client watching limits \
+                        out-of-memory probe ending no-successor program replicated lags \
+                        probe-details introduction";
         assert!(Frame::KINDS.join(" ").starts_with(released), "{:?}", Frame::KINDS);
     }
 

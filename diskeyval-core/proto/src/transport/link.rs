@@ -16,8 +16,9 @@ use crate::types::{
 /// The largest frame during the handshake. A hello has a few hundred bytes.
 const MAX_HELLO: usize = 4096;
 
-/// Fewer bytes than this within a timeout count as no progress, unless they complete a frame or empty the
-/// queue. Otherwise a single byte now and then would keep a large frame or queue in memory forever.
+/// Fewer bytes than this within a timeout count as no progress, unless they complete a frame or
+/// empty the queue. Otherwise a single byte now and then would keep a large frame or queue in
+/// memory forever.
 const LEAST: usize = 16 << 10;
 
 /// The initial capacity of the send buffer of an established link. It is reused after each send.
@@ -46,8 +47,8 @@ pub(super) struct Link {
     pub(super) spoke: Instant,
     /// When the handshake was completed.
     pub(super) established_at: Instant,
-    /// The certificates were renewed since the handshake. The link is closed at this time unless a new one
-    /// replaces it before.
+    /// The certificates were renewed since the handshake. The link is closed at this time unless a
+    /// new one replaces it before.
     pub(super) outdated: Option<Instant>,
 }
 
@@ -59,8 +60,8 @@ pub(super) enum Phase {
     AwaitWelcome,
     /// This node has accepted the hello. The peer may still refuse the welcome.
     AwaitConfirm(Partner),
-    /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the peer has
-    /// `said` who it is, its details may follow.
+    /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the
+    /// peer has `said` who it is, its details may follow.
     AwaitProbe { dial: Option<DialId>, said: Option<Box<(Probe, Introduction)>> },
     /// The handshake is complete.
     Up(Partner),
@@ -106,9 +107,10 @@ impl Link {
     pub(super) fn partner(&self) -> Option<&Partner> {
         match &self.phase {
             Phase::Up(partner) => Some(partner),
-            Phase::AwaitHello | Phase::AwaitWelcome | Phase::AwaitConfirm(_) | Phase::AwaitProbe { .. } => {
-                None
-            }
+            Phase::AwaitHello
+            | Phase::AwaitWelcome
+            | Phase::AwaitConfirm(_)
+            | Phase::AwaitProbe { .. } => None,
         }
     }
 
@@ -146,8 +148,8 @@ impl Link {
         self.outdated.is_some()
     }
 
-    /// Returns `true` if the link is from before a certificate renewal, and its time to be replaced is
-    /// over.
+    /// Returns `true` if the link is from before a certificate renewal, and its time to be replaced
+    /// is over.
     pub(super) fn is_over(&self, now: Instant) -> bool {
         self.outdated.is_some_and(|end| end <= now)
     }
@@ -228,7 +230,8 @@ impl Link {
                 if self.partner().is_some() {
                     self.note_received(now);
                 }
-                // The socket may take no bytes for seconds while the peer reads what the system has buffered.
+                // The socket may take no bytes for seconds while the peer reads what the system has
+                // buffered.
                 if self.unsent > 0 && Frame::is_reply(&body) {
                     self.has_moved(now);
                 }
@@ -239,8 +242,8 @@ impl Link {
     }
 }
 
-/// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for its largest
-/// message.
+/// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for
+/// its largest message.
 #[inline]
 pub(super) fn take_bytes(out: &mut BytesMut) -> Bytes {
     let bytes = out.split().freeze();
@@ -258,7 +261,9 @@ pub(super) fn check_hello(ours: &Hello, theirs: &Hello) -> Result<(), CloseReaso
     let names_differ = theirs.cluster_name != ours.cluster_name;
     mutate!(names_differ, ClusterNameUnchecked => false);
     if names_differ {
-        return Err(CloseReason::ClusterName { theirs: theirs.cluster_name.chars().take(63).collect() });
+        return Err(CloseReason::ClusterName {
+            theirs: theirs.cluster_name.chars().take(63).collect(),
+        });
     }
     let differing_ids = ours.cluster.zip(theirs.cluster).filter(|(ours, theirs)| ours != theirs);
     mutate!(differing_ids, ClusterIdUnchecked => None);
@@ -272,7 +277,9 @@ pub(super) fn check_hello(ours: &Hello, theirs: &Hello) -> Result<(), CloseReaso
         (None, None) if ours.initial_members.is_none() || theirs.initial_members.is_none() => {
             Err(CloseReason::Unfounded)
         }
-        (None, None) if ours.initial_members != theirs.initial_members => Err(CloseReason::MembersDisagree),
+        (None, None) if ours.initial_members != theirs.initial_members => {
+            Err(CloseReason::MembersDisagree)
+        }
         _ => Ok(()),
     }
 }

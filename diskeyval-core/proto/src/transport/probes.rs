@@ -1,5 +1,5 @@
-//! Probes: short connections in which two nodes only say who they are. Discovery gives addresses, and probes
-//! give their ids.
+//! Probes: short connections in which two nodes only say who they are. Discovery gives addresses,
+//! and probes give their ids.
 //!
 //! A probe never becomes a link, so it needs no membership, and a node can probe itself.
 //!
@@ -26,10 +26,15 @@ use crate::types::{
 
 pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
     let (discovery, interval) = (settings.discovery.as_ref()?, settings.founding_grace);
-    let mut replicas =
-        Replicas::new(discovery.zone.clone(), interval, interval * SILENT_GRACE_FACTOR, settings.rpc_timeout);
+    let mut replicas = Replicas::new(
+        discovery.zone.clone(),
+        interval,
+        interval * SILENT_GRACE_FACTOR,
+        settings.rpc_timeout,
+    );
     replicas.placement.machine = discovery.machine.clone().or(discovery.host_name.clone());
-    replicas.placement.is_temporary = discovery.temporary || settings.storage == StorageKind::Memory;
+    replicas.placement.is_temporary =
+        discovery.temporary || settings.storage == StorageKind::Memory;
     replicas.init.is_needed = !settings.bootstraps;
     Some(Box::new(replicas))
 }
@@ -47,8 +52,8 @@ impl Transport {
     /// Takes the addresses that discovery has found.
     pub(crate) fn discovered(&mut self, mut addresses: Vec<Address>, trouble: Option<String>) {
         if let Some(replicas) = &mut self.replicas {
-            // If not all fit, those that are left out are spread over the list, and hardly all members are
-            // among them.
+            // If not all fit, those that are left out are spread over the list, and hardly all
+            // members are among them.
             addresses.small_sort_by_cached_key(|address| order(address, self.hello.boot));
             replicas.list(addresses, trouble, self.now);
             self.idle = None;
@@ -67,20 +72,24 @@ impl Transport {
         // The last answers of this node and of its members may be from before their admission.
         let is_own = |one: &Replica| {
             self.hello.cluster == Some(cluster)
-                && (one.probe.boot == self.hello.boot || self.boot_of(&one.id) == Some(one.probe.boot))
+                && (one.probe.boot == self.hello.boot
+                    || self.boot_of(&one.id) == Some(one.probe.boot))
         };
         let belongs = |one: &Replica| one.probe.cluster() == Some(cluster) || is_own(one);
-        self.discovery().is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
+        self.discovery()
+            .is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
     }
 
-    /// Returns the other replicas that have answered as members of a cluster with the name and the storage of
-    /// this node.
+    /// Returns the other replicas that have answered as members of a cluster with the name and the
+    /// storage of this node.
     pub(crate) fn found_members(&self) -> impl Iterator<Item = (&Address, &Replica, ClusterId)> {
         let wire::Hello { node, cluster_name, storage, .. } = &self.hello;
         let answered = self.discovery().into_iter().flat_map(Replicas::answered);
         answered
             .filter(move |(_, one)| {
-                one.id != *node && one.probe.cluster_name == *cluster_name && one.probe.storage == *storage
+                one.id != *node
+                    && one.probe.cluster_name == *cluster_name
+                    && one.probe.storage == *storage
             })
             .filter_map(|(address, one)| Some((address, one, one.probe.cluster()?)))
     }
@@ -94,7 +103,8 @@ impl Transport {
     /// Forgets the members of the cluster that this node has left. All links are closed.
     pub(crate) fn forget_cluster(&mut self) {
         self.forget_founding();
-        (self.hello.seated, self.members.applied, self.hello.versions.0) = (None, None, wire::VERSIONS.0);
+        (self.hello.seated, self.members.applied, self.hello.versions.0) =
+            (None, None, wire::VERSIONS.0);
         if let Some(replicas) = &mut self.replicas {
             replicas.members = Vec::new();
         }
@@ -119,7 +129,8 @@ impl Transport {
     pub(crate) fn learn_addresses(&mut self, addresses: &[Address]) {
         let Some(replicas) = &mut self.replicas else { return };
         if addresses.iter().any(|address| !replicas.targets.contains_key(address)) {
-            replicas.learn(addresses.iter().map(|address| (address.clone(), 0)).collect(), self.now);
+            replicas
+                .learn(addresses.iter().map(|address| (address.clone(), 0)).collect(), self.now);
             self.idle = None;
         }
     }
@@ -137,14 +148,16 @@ impl Transport {
     }
 
     fn is_restoring(&self) -> bool {
-        let is_restoring = self.discovery().is_some_and(|replicas| replicas.init.intent == Intent::Restore);
+        let is_restoring =
+            self.discovery().is_some_and(|replicas| replicas.init.intent == Intent::Restore);
         mutate!(is_restoring, RestoresUnannounced => false);
         is_restoring
     }
 
     /// Returns what this node says in a probe.
     pub(crate) fn own_probe(&self) -> Probe {
-        let learners = self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
+        let learners =
+            self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
         let state = match self.hello.cluster {
             Some(id) => ReplicaState::InCluster { id, is_full: learners >= MAX_LEARNERS },
             None if self.is_blank() && !self.is_restoring() => ReplicaState::Blank,
@@ -160,24 +173,30 @@ impl Transport {
         }
     }
 
-    /// Returns the address at which probes reach this node or a linked member, unless that node reports an
-    /// address itself.
+    /// Returns the address at which probes reach this node or a linked member, unless that node
+    /// reports an address itself.
     pub(crate) fn probed_address(&self, id: &NodeId) -> Option<&Address> {
         let boot = match *id == self.hello.node {
             true => self.hello.address.is_none().then_some(self.hello.boot),
             false => self.boot_of(id).filter(|_| self.address_of(id).is_none()),
         };
         let is_it = |replica: &Replica| replica.id == *id && Some(replica.probe.boot) == boot;
-        self.discovery()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
+        self.discovery()?
+            .preferred()
+            .find(|(_, replica)| is_it(replica))
+            .map(|(address, _)| address)
     }
 
     /// Forgets the members of a bootstrap that was given up.
     pub(crate) fn forget_founding(&mut self) {
-        (self.hello.configuration, self.hello.named, self.members.latest) = (EntryId::default(), None, None);
+        (self.hello.configuration, self.hello.named, self.members.latest) =
+            (EntryId::default(), None, None);
         let unlinked = |peer: &super::Peer| peer.link.is_none() && matches!(peer.dial, Dial::At(_));
         // A handshake that has passed its hello needs the peer.
         let is_shaking_hands = |id: &NodeId| {
-            self.links.values().any(|link| link.who == *id && matches!(link.phase, Phase::AwaitConfirm(_)))
+            self.links
+                .values()
+                .any(|link| link.who == *id && matches!(link.phase, Phase::AwaitConfirm(_)))
         };
         self.peers.retain(|id, peer| !unlinked(peer) || is_shaking_hands(id));
         self.idle = None;
@@ -186,10 +205,14 @@ impl Transport {
     pub(super) fn begin_probes(&mut self) {
         let Some(mut replicas) = self.replicas.take() else { return };
         let mut next_dial = self.next_dial;
-        // A leader admits only replicas that have answered lately, and a removed one may still have a link.
+        // A leader admits only replicas that have answered lately, and a removed one may still have
+        // a link.
         let is_member = |id: &NodeId| {
-            let is_member =
-                self.members.latest.as_ref().is_none_or(|(_, members)| members.member(id).is_some());
+            let is_member = self
+                .members
+                .latest
+                .as_ref()
+                .is_none_or(|(_, members)| members.member(id).is_some());
             mutate!(is_member, LinkedStrangerIsNotProbed => true);
             is_member
         };
@@ -200,7 +223,9 @@ impl Transport {
         let is_known = |replica: &Replica| match replica.id == self.hello.node {
             _ if is_outdated(replica) => false,
             true => replica.probe.boot == self.hello.boot && self.hello.cluster.is_some(),
-            false => self.boot_of(&replica.id) == Some(replica.probe.boot) && is_member(&replica.id),
+            false => {
+                self.boot_of(&replica.id) == Some(replica.probe.boot) && is_member(&replica.id)
+            }
         };
         let dials = replicas.begin_probes(self.now, (self.hello.boot, &mut next_dial), is_known);
         let within = self.timeouts.rpc;
@@ -228,8 +253,8 @@ impl Transport {
     /// Sends the first frame of a probe.
     fn send_probe(&mut self, conn: ConnId, next: Phase) {
         let mut own = self.own_probe();
-        // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot admit an
-        // observer.
+        // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot
+        // admit an observer.
         let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.0.is_of_another_cluster_than(&own));
         if self.is_outside && !is_foreign {
             own.state = ReplicaState::Waiting;
@@ -239,8 +264,8 @@ impl Transport {
         wire::write_probe(&mut link.out, own);
     }
 
-    /// Sends the other frames, once the peer has said who it is. A replica that has just met a cluster so
-    /// reports its address at once.
+    /// Sends the other frames, once the peer has said who it is. A replica that has just met a
+    /// cluster so reports its address at once.
     fn send_details(&mut self, conn: ConnId) {
         let mut details = self
             .discovery()
@@ -266,7 +291,8 @@ impl Transport {
     /// Takes the first frame of the answer to a probe of this node.
     pub(super) fn take_answer(&mut self, conn: ConnId, from: &NodeId, answer: Probe) {
         self.note_data(from, &answer, None);
-        if let Some(Link { phase: Phase::AwaitProbe { said, .. }, .. }) = self.links.get_mut(&conn) {
+        if let Some(Link { phase: Phase::AwaitProbe { said, .. }, .. }) = self.links.get_mut(&conn)
+        {
             *said = Some(Box::new((answer, Introduction::default())));
         }
         self.send_details(conn);
@@ -281,10 +307,11 @@ impl Transport {
 
     /// Answers the probe of another node.
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
-        // A replica that ends must not be admitted again. So it answers only a successor that it has not
-        // found yet.
+        // A replica that ends must not be admitted again. So it answers only a successor that it
+        // has not found yet.
         let is_found = |replicas: &Replicas| {
-            said.cluster().is_some() || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
+            said.cluster().is_some()
+                || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
         };
         if self.discovery().is_some_and(|replicas| {
             replicas.placement.is_ending && (self.is_linked(from) || is_found(replicas))
@@ -319,12 +346,14 @@ impl Transport {
 
     /// Returns `true` if a replica could be in one cluster with this node.
     fn is_ours(&self, said: &Probe) -> bool {
-        said.cluster_name == self.hello.cluster_name && !said.is_of_another_cluster_than(&self.own_probe())
+        said.cluster_name == self.hello.cluster_name
+            && !said.is_of_another_cluster_than(&self.own_probe())
     }
 
     /// Takes the details of a probe, at either end.
     pub(super) fn take_details(&mut self, conn: ConnId, details: ProbeDetails) {
-        let Some(Link { phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) = self.links.get_mut(&conn)
+        let Some(Link { phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) =
+            self.links.get_mut(&conn)
         else {
             return;
         };
@@ -357,7 +386,9 @@ impl Transport {
     fn heeds_intents(&self) -> bool {
         self.hello.versions.1 >= Service::Init(Intent::Nothing).version()
             && self.is_blank()
-            && self.discovery().is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)
+            && self
+                .discovery()
+                .is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)
     }
 
     /// Takes the last frame of an answer.
@@ -370,9 +401,9 @@ impl Transport {
         self.close_without_goodbye(conn, CloseReason::Replaced);
     }
 
-    /// A probe has ended. It has no version, and a node that is too old for a link closes it after fewer
-    /// frames. That answer counts, too: otherwise new replicas could bootstrap a cluster beside old ones that
-    /// have data.
+    /// A probe has ended. It has no version, and a node that is too old for a link closes it after
+    /// fewer frames. That answer counts, too: otherwise new replicas could bootstrap a cluster
+    /// beside old ones that have data.
     pub(super) fn probe_closed(
         &mut self,
         dial: Option<DialId>,
@@ -388,13 +419,21 @@ impl Transport {
     }
 
     /// Takes the answer to a probe of this node.
-    fn probe_answered(&mut self, dial: DialId, id: NodeId, said: Probe, introduction: Introduction) {
+    fn probe_answered(
+        &mut self,
+        dial: DialId,
+        id: NodeId,
+        said: Probe,
+        introduction: Introduction,
+    ) {
         let is_ours = self.is_ours(&said);
         let Some(replicas) = &mut self.replicas else { return };
         if !is_ours && replicas.is_probe_of_unlisted(dial) {
             return self.probe_failed(dial, &"it is not listed, and belongs to another cluster");
         }
-        let Some(address) = replicas.end_probe(dial, Ok((id.clone(), said, introduction)), self.now) else {
+        let Some(address) =
+            replicas.end_probe(dial, Ok((id.clone(), said, introduction)), self.now)
+        else {
             return;
         };
         if !is_ours || id == self.hello.node {
@@ -405,8 +444,9 @@ impl Transport {
         }
         // A member may have another address than the log has, and only a leader could change that.
         let listed = &mut self.members.listed;
-        listed
-            .retain(|id, _| self.peers.contains_key(id) || replicas.answered().any(|(_, one)| one.id == *id));
+        listed.retain(|id, _| {
+            self.peers.contains_key(id) || replicas.answered().any(|(_, one)| one.id == *id)
+        });
         if let Some(peer) = self.peers.get_mut(&id).filter(|peer| peer.link.is_none())
             && peer.dials.prefer(&address)
             && matches!(peer.dial, Dial::At(_))

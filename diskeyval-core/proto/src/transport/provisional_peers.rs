@@ -1,9 +1,9 @@
 //! The peers of a node: the members that it knows, and provisional peers.
 //!
 //! All known members may have been replaced while a node was away. So it accepts an unknown node as
-//! provisional peer, if that belongs to the same cluster and has a later membership entry in its log.
-//! Consensus decides whether to accept its messages, and its requests are not served. All other non-members
-//! are refused; those that were removed are notified.
+//! provisional peer, if that belongs to the same cluster and has a later membership entry in its
+//! log. Consensus decides whether to accept its messages, and its requests are not served. All
+//! other non-members are refused; those that were removed are notified.
 
 use super::dials::Dials;
 use super::link::{Link, Phase};
@@ -22,8 +22,8 @@ const MAX_PROVISIONAL: usize = MAX_KNOWN;
 /// The members that this node knows.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
-    /// The initial members and their configured addresses; with discovery, the addresses at which probes have
-    /// found nodes.
+    /// The initial members and their configured addresses; with discovery, the addresses at which
+    /// probes have found nodes.
     pub(super) listed: SmallMap<NodeId, Address>,
     /// The latest membership in the log, applied or not, and its entry. The entry is reset when a
     /// membership is applied, since the members that left in between are no longer known.
@@ -67,8 +67,8 @@ impl Peer {
 }
 
 impl Transport {
-    /// Sets the members from the last entry of the log, committed or not. The members of the last applied
-    /// entry remain peers as well, because the later entry may be truncated.
+    /// Sets the members from the last entry of the log, committed or not. The members of the last
+    /// applied entry remain peers as well, because the later entry may be truncated.
     pub(crate) fn set_latest_members(&mut self, by: EntryId, members: &Membership) {
         if self.members.latest.as_ref().is_some_and(|(known_by, _)| *known_by == by) {
             return;
@@ -91,12 +91,13 @@ impl Transport {
         for seat in members.members().chain(applied).filter(|seat| seat.id != self.hello.node) {
             let listed = self.members.listed.get(&seat.id);
             let peer = self.peers.entry(seat.id.clone());
-            let peer = peer.or_insert_with(|| Peer::new(Dials::to(listed, seat.address.as_ref()), self.now));
+            let peer = peer
+                .or_insert_with(|| Peer::new(Dials::to(listed, seat.address.as_ref()), self.now));
             peer.is_provisional = false;
             peer.dials.renew(listed, seat.address.as_ref());
         }
-        // A node that no entry names yet depends on the leader that sends it the log, and that leader may
-        // have joined after these members.
+        // A node that no entry names yet depends on the leader that sends it the log, and that
+        // leader may have joined after these members.
         let is_new = members.member(&self.hello.node).is_none() && self.hello.named.is_none();
         if is_new && self.peers.len() <= MAX_PROVISIONAL {
             return;
@@ -104,8 +105,12 @@ impl Transport {
         let is_out = |id: &NodeId, peer: &Peer| {
             members.member(id).is_none() && !self.members.is_applied(id) && !peer.is_provisional
         };
-        let out: alloc::vec::Vec<NodeId> =
-            self.peers.iter().filter(|(id, peer)| is_out(id, peer)).map(|(id, _)| id.clone()).collect();
+        let out: alloc::vec::Vec<NodeId> = self
+            .peers
+            .iter()
+            .filter(|(id, peer)| is_out(id, peer))
+            .map(|(id, _)| id.clone())
+            .collect();
         for id in out {
             self.remove_peer(&id);
         }
@@ -117,8 +122,9 @@ impl Transport {
             return;
         }
         let known = members.members().filter(|seat| seat.address.is_some() && seat.id != *peer);
-        let known =
-            known.map(|seat| Member { node: seat.id.clone(), address: seat.address.clone() }).collect();
+        let known = known
+            .map(|seat| Member { node: seat.id.clone(), address: seat.address.clone() })
+            .collect();
         self.send_service(peer, Service::Members { known }, &[]);
     }
 
@@ -126,7 +132,9 @@ impl Transport {
     pub(crate) fn add_reported_members(&mut self, known: alloc::vec::Vec<Member>) {
         self.idle = None;
         for Member { node, address } in known {
-            let (Some(address), true) = (address, self.peers.len() < MAX_PROVISIONAL) else { continue };
+            let (Some(address), true) = (address, self.peers.len() < MAX_PROVISIONAL) else {
+                continue;
+            };
             if node != self.hello.node {
                 let listed = self.members.listed.get(&node);
                 let peer = self.peers.entry(node.clone());
@@ -137,10 +145,15 @@ impl Transport {
         }
     }
 
-    /// Closes the links to a node that was removed, or added only by a truncated entry. Connections without
-    /// a hello stay: they are refused during the handshake, so that the peer learns the reason.
+    /// Closes the links to a node that was removed, or added only by a truncated entry. Connections
+    /// without a hello stay: they are refused during the handshake, so that the peer learns the
+    /// reason.
     fn remove_peer(&mut self, id: &NodeId) {
-        let why = if self.members.applied.is_some() { CloseReason::Removed } else { CloseReason::NotAMember };
+        let why = if self.members.applied.is_some() {
+            CloseReason::Removed
+        } else {
+            CloseReason::NotAMember
+        };
         let is_met = |link: &Link| {
             link.who == *id && !matches!(link.phase, Phase::AwaitHello | Phase::AwaitProbe { .. })
         };
@@ -155,17 +168,19 @@ impl Transport {
     /// Checks whether a node that is no known member may become a provisional peer.
     fn check_stranger(&self, hello: &Hello) -> Result<(), CloseReason> {
         let applied = self.members.applied.as_ref().map(|(at, _)| *at);
-        let is_behind = |then: Option<Index>| then.is_some_and(|then| applied.is_some_and(|now| then < now));
+        let is_behind =
+            |then: Option<Index>| then.is_some_and(|then| applied.is_some_and(|now| then < now));
         let place = |entry: EntryId| (entry.term, entry.index);
         let is_expected = self.members.is_applied(&hello.node);
         mutate!(is_expected, AppliedMembersAreStrangers => false, RemovedIsWelcome => true);
-        // A replica without a cluster knows no members, and any bootstrapping node or leader may call, unless the name
-        // means another cluster.
+        // A replica without a cluster knows no members, and any bootstrapping node or leader may
+        // call, unless the name means another cluster.
         if self.replicas.is_some()
             && self.hello.cluster.is_none()
             && hello.configuration != EntryId::default()
         {
-            let name_means_cluster = hello.cluster.is_none_or(|cluster| self.name_means_cluster(cluster));
+            let name_means_cluster =
+                hello.cluster.is_none_or(|cluster| self.name_means_cluster(cluster));
             mutate!(name_means_cluster, JoinsUnlistedCluster => true);
             if name_means_cluster { Ok(()) } else { Err(CloseReason::Starting) }
         } else if hello.cluster.is_none() {

@@ -1,9 +1,9 @@
 //! Replacement of links after a certificate renewal, without an interruption.
 //!
-//! The node with new certificates dials every peer while the former link stays up. Which of two links is
-//! kept normally depends on who has dialled ([`Transport::establish`]). So each hello contains the number of
-//! renewals of its node, and the link with the larger sum of both ends is kept. Both ends compute the same
-//! sum.
+//! The node with new certificates dials every peer while the former link stays up. Which of two
+//! links is kept normally depends on who has dialled ([`Transport::establish`]). So each hello
+//! contains the number of renewals of its node, and the link with the larger sum of both ends is
+//! kept. Both ends compute the same sum.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -21,8 +21,12 @@ impl Transport {
         self.hello.renewals = self.hello.renewals.saturating_add(1);
         self.event(Event::CertsRenewed);
         // An unfinished handshake may use the former certificates, and nobody depends on it.
-        let unmet: Vec<ConnId> =
-            self.links.iter().filter(|(_, link)| link.partner().is_none()).map(|(conn, _)| *conn).collect();
+        let unmet: Vec<ConnId> = self
+            .links
+            .iter()
+            .filter(|(_, link)| link.partner().is_none())
+            .map(|(conn, _)| *conn)
+            .collect();
         for conn in unmet {
             self.close(conn, CloseReason::Renewed);
         }
@@ -39,8 +43,12 @@ impl Transport {
 
     /// Closes the links that were not replaced in time.
     pub(super) fn close_outdated(&mut self) {
-        let over: Vec<ConnId> =
-            self.links.iter().filter(|(_, link)| link.is_over(self.now)).map(|(conn, _)| *conn).collect();
+        let over: Vec<ConnId> = self
+            .links
+            .iter()
+            .filter(|(_, link)| link.is_over(self.now))
+            .map(|(conn, _)| *conn)
+            .collect();
         mutate!(over, RenewedLinkIsKept => Vec::new());
         for conn in over {
             self.close(conn, CloseReason::Renewed);
@@ -49,7 +57,8 @@ impl Transport {
 }
 
 impl Peer {
-    /// Returns `true` if the peer has to be dialled: there is no link, or one that has to be replaced.
+    /// Returns `true` if the peer has to be dialled: there is no link, or one that has to be
+    /// replaced.
     pub(super) fn wants_link(&self, links: &BTreeMap<ConnId, Link>) -> bool {
         self.link.is_none_or(|conn| links.get(&conn).is_some_and(Link::is_outdated))
     }
@@ -89,7 +98,9 @@ mod tests {
 
     #[test]
     fn a_renewal_replaces_the_link_whichever_end_had_dialled_it() {
-        for (dialled_by_a, renewed_by_a) in [(true, true), (true, false), (false, true), (false, false)] {
+        for (dialled_by_a, renewed_by_a) in
+            [(true, true), (true, false), (false, true), (false, false)]
+        {
             let (mut a, mut b) = linked(dialled_by_a);
             // Several times, since earlier renewals must not matter.
             for new in 2..5 {
@@ -100,7 +111,11 @@ mod tests {
                 assert!(one.closed(ConnId(new - 1)).is_none(), "the former goes on");
                 carry(&mut a, &mut b, ConnId(new));
                 for (end, peer) in [(&mut a, "b"), (&mut b, "a")] {
-                    assert_eq!(link(end, peer), Some(ConnId(new)), "{dialled_by_a} {renewed_by_a} {new}");
+                    assert_eq!(
+                        link(end, peer),
+                        Some(ConnId(new)),
+                        "{dialled_by_a} {renewed_by_a} {new}"
+                    );
                     assert_eq!(end.closed(ConnId(new - 1)), Some(CloseReason::Replaced));
                 }
             }
@@ -153,12 +168,16 @@ mod tests {
                 end.transport.wake(now);
                 end.transport.tick();
             }
-            assert!(now == end || a.transport.deadline().is_some_and(|deadline| deadline.at <= end));
+            assert!(
+                now == end || a.transport.deadline().is_some_and(|deadline| deadline.at <= end)
+            );
             // The former link is in use all the time.
             carry(&mut a, &mut b, FORMER);
         }
         assert_eq!(a.closed(FORMER), Some(CloseReason::Renewed));
-        assert!(matches!(b.closed(FORMER), Some(CloseReason::Goodbye(why)) if why.contains("renewed")));
+        assert!(
+            matches!(b.closed(FORMER), Some(CloseReason::Goodbye(why)) if why.contains("renewed"))
+        );
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The messages between nodes besides consensus, in one table.
 //!
-//! A new message is a variant at the end of [`Service`], with its row. It also needs a line in `inspect/print.rs`, in
-//! `fuzz/src/write.rs` and in `docs/internals/wire-format.md`.
+//! A new message is a variant at the end of [`Service`], with its row. It also needs a line in
+//! `inspect/print.rs`, in `fuzz/src/write.rs` and in `docs/internals/wire-format.md`.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -71,7 +71,8 @@ macro_rules! with_table {
 }
 
 with_table! {
-    /// Messages between nodes besides consensus: requests to the leader, answers, and notifications.
+    /// Messages between nodes besides consensus: requests to the leader, answers, and
+    /// notifications.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     pub(crate) enum Service {
         /// Open a session for me. The log entry is the answer.
@@ -83,8 +84,8 @@ with_table! {
         /// This attempt was not appended to the log.
         #[row(2, since 6, Other, kind 18 "refused")]
         Refused { seq: u64, attempt: u32, why: WriteRejection },
-        /// Send me a read index: one that reflects every write acknowledged before now. With `by_lease`, a
-        /// valid lease is enough.
+        /// Send me a read index: one that reflects every write acknowledged before now. With
+        /// `by_lease`, a valid lease is enough.
         #[row(3, since 6, ToLeader, kind 19 "read-index")]
         Read { question: u64, by_lease: bool },
         /// You can read once you have applied this index.
@@ -100,7 +101,8 @@ with_table! {
         /// The transfer was refused or has failed.
         #[row(7, since 6, Other, kind 25 "not-transferred")]
         NotTransferred { question: u64, why: TransferError },
-        /// Change the members within this number of milliseconds. `Changed` or `NotReconfigured` is the answer.
+        /// Change the members within this number of milliseconds. `Changed` or `NotReconfigured` is
+        /// the answer.
         #[row(8, since 6, ToLeader, kind 27 "change-members")]
         ChangeMembers { question: u64, change: MemberChange, within: u64 },
         /// The members are as requested, by this entry at the latest.
@@ -118,13 +120,15 @@ with_table! {
         /// My disk is full, or has room again.
         #[row(12, since 6, Other, kind 32 "room")]
         Room { is_full: bool },
-        /// This attempt was not appended to the log, because not all members understand such a write yet.
+        /// This attempt was not appended to the log, because not all members understand such a
+        /// write yet.
         #[row(13, since 6, Other, kind 33 "too-new")]
         TooNew { seq: u64, attempt: u32, why: String },
         /// Programs of mine watch for changes, or no longer: tell me at once what is committed.
         #[row(14, since 6, Other, kind 35 "watching")]
         Watching { is_watching: bool },
-        /// My quota and my `logBytes`. No quota: I am starting, and the quota that you know still holds.
+        /// My quota and my `logBytes`. No quota: I am starting, and the quota that you know still
+        /// holds.
         #[row(15, since 6, Other, kind 36 "limits")]
         Limits { quota: Option<u64>, log_bytes: u64 },
         /// This attempt was not appended to the log, because of the quota of this member.
@@ -133,10 +137,12 @@ with_table! {
         /// I am about to stop: replace me. With `leaves`, remove me even without a successor.
         #[row(17, since 6, Other, kind 39 "ending")]
         Ending { leaves: bool },
-        /// No node sends this. It keeps the numbers of the later messages, and its name in flight recordings.
+        /// No node sends this. It keeps the numbers of the later messages, and its name in flight
+        /// recordings.
         #[row(18, since 6, Other, kind 40 "no-successor")]
         Unused,
-        /// The version of my program, and whether I answer reads by a lease. If not, replace me at once when this link breaks.
+        /// The version of my program, and whether I answer reads by a lease. If not, replace me at
+        /// once when this link breaks.
         #[row(19, since 6, Routine, kind 41 "program")]
         Program { version: [u16; 3], uses_lease_reads: bool },
         /// Every member holds the entries up to this one, so no node need keep them in memory.
@@ -157,10 +163,12 @@ with_table! {
         /// Where my data is. It follows the introduction, and the details of a probe.
         #[row(24, since 6, Routine, kind 44 "probe-details")]
         Placement(Placement),
-        /// I am ending, and have waited for half of my time without progress, or will soon be killed.
+        /// I am ending, and have waited for half of my time without progress, or will soon be
+        /// killed.
         #[row(25, since 6, Other, kind 39 "ending")]
         Overdue,
-        /// From a leader: a member that catches up has made progress. To a leader: I have written more of a snapshot.
+        /// From a leader: a member that catches up has made progress. To a leader: I have written
+        /// more of a snapshot.
         #[row(26, since 6, Other, kind 39 "ending")]
         Progress,
         /// Answer at once with `Echo`.
@@ -175,7 +183,8 @@ with_table! {
         /// My secrets and my observers, after each change.
         #[row(30, since 6, Routine, kind 45 "introduction")]
         Roster(Roster),
-        /// What an operator asks of me now. Fixed members send each change. With discovery, it ends the answer to a probe.
+        /// What an operator asks of me now. Fixed members send each change. With discovery, it ends
+        /// the answer to a probe.
         #[row(31, since 7, Other, kind 46 "init")]
         Init(Intent),
     }
@@ -187,7 +196,10 @@ pub const SERVICE_MESSAGES: usize = TABLE.len();
 const _: () = {
     let mut position = 0;
     while position < SERVICE_MESSAGES {
-        assert!(TABLE[position].number == position, "a new message goes to the end, with the next number");
+        assert!(
+            TABLE[position].number == position,
+            "a new message goes to the end, with the next number"
+        );
         position += 1;
     }
 };

@@ -62,7 +62,8 @@ impl Endpoint {
             _ => None,
         });
         let sent = sent.collect();
-        self.effects.retain(|effect| !matches!(effect, Effect::Send { conn: on, .. } if *on == conn));
+        self.effects
+            .retain(|effect| !matches!(effect, Effect::Send { conn: on, .. } if *on == conn));
         sent
     }
 
@@ -164,7 +165,8 @@ fn only_members_get_a_link() {
     assert!(!b.linked("stranger"));
 }
 
-/// A lagging node accepts those that have replaced its peers, but no node that knows less than itself.
+/// A lagging node accepts those that have replaced its peers, but no node that knows less than
+/// itself.
 /// | a node | was removed | be told so, and be refused; if it claims a newer membership, the next row applies |
 /// | a node | is in no membership that this node knows of | connect, and be refused; stay as a provisional peer, if it says that it belongs to this cluster and knows of a newer membership |
 #[test]
@@ -173,9 +175,11 @@ fn an_unknown_node_with_a_newer_membership_becomes_a_provisional_peer() {
         let seat = |name: &&str| Seat { id: id(name), bound: Some(Incarnation(9)), address: None };
         Membership::of(ids.iter().map(seat).collect())
     };
-    for (seated, expected) in
-        [(Some(8), None), (Some(4), Some(CloseReason::Removed)), (None, Some(CloseReason::NotAMember))]
-    {
+    for (seated, expected) in [
+        (Some(8), None),
+        (Some(4), Some(CloseReason::Removed)),
+        (None, Some(CloseReason::NotAMember)),
+    ] {
         let (mut b, mut d) = (end("b", &["a"], 2), end("d", &["b"], 4));
         for node in [&mut b, &mut d] {
             node.transport.set_cluster(crate::types::ClusterId(1));
@@ -183,15 +187,22 @@ fn an_unknown_node_with_a_newer_membership_becomes_a_provisional_peer() {
         b.transport.set_members(Index(6), of(&["a", "b", "c"]));
         b.transport.set_latest_members(EntryId::new(6, 1), &of(&["a", "b", "c"]));
         d.transport.hello.named = seated.map(Index);
-        d.transport.hello.configuration = seated.map_or(EntryId::default(), |index| EntryId::new(index, 1));
+        d.transport.hello.configuration =
+            seated.map_or(EntryId::default(), |index| EntryId::new(index, 1));
         connect(&mut d, &mut b, ConnId(1));
         carry(&mut d, &mut b, ConnId(1));
         assert_eq!(b.closed(ConnId(1)), expected, "seated by {seated:?}");
         assert_eq!(b.linked("d"), expected.is_none());
         let heard = b.transport.peers().find(|peer| peer.id.as_str() == "d").map(|peer| peer.state);
-        assert_eq!(heard, expected.is_none().then_some(PeerState::InCluster(crate::types::ClusterId(1))));
+        assert_eq!(
+            heard,
+            expected.is_none().then_some(PeerState::InCluster(crate::types::ClusterId(1)))
+        );
         b.transport.closed(ConnId(1), CloseReason::Silent);
-        assert!(b.transport.peers().all(|peer| peer.id.as_str() != "d"), "a guest that is gone is forgotten");
+        assert!(
+            b.transport.peers().all(|peer| peer.id.as_str() != "d"),
+            "a guest that is gone is forgotten"
+        );
     }
 }
 
@@ -233,18 +244,20 @@ fn a_removed_member_stays_linked_until_its_removal_is_applied() {
     a.transport.hello.named = Some(Index(1));
     carry(&mut b, &mut a, ConnId(1));
     let delivered = core::iter::from_fn(|| a.transport.next_delivery());
-    assert!(
-        delivered
-            .into_iter()
-            .any(|delivery| matches!(delivery, Delivery::Removed { by: Index(5), by_provisional: false }))
-    );
+    assert!(delivered.into_iter().any(|delivery| matches!(
+        delivery,
+        Delivery::Removed { by: Index(5), by_provisional: false }
+    )));
 }
 
-/// After a restart, a node knows the members in its log, but learns only later which of them are committed.
+/// After a restart, a node knows the members in its log, but learns only later which of them are
+/// committed.
 #[test]
 fn a_member_by_the_last_applied_entry_stays_a_peer() {
-    let seat = |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
-    let (both, one) = (Membership::of(vec![seat("a", 1), seat("b", 2)]), Membership::of(vec![seat("b", 2)]));
+    let seat =
+        |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
+    let (both, one) =
+        (Membership::of(vec![seat("a", 1), seat("b", 2)]), Membership::of(vec![seat("b", 2)]));
     let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["c"], 2));
     for end in [&mut a, &mut b] {
         end.transport.set_cluster(ClusterId(1));
@@ -269,8 +282,8 @@ fn a_node_learns_from_a_goodbye_that_it_lost_entries() {
     assert!(b.transport.has_lost_entries && !a.transport.has_lost_entries);
 }
 
-/// The log of a new node starts with members from before its leader joined, and no other node can send it
-/// more.
+/// The log of a new node starts with members from before its leader joined, and no other node can
+/// send it more.
 #[test]
 fn a_new_node_keeps_the_link_to_the_leader_that_sends_it_the_log() {
     let of = |ids: &[&str]| {
@@ -297,7 +310,9 @@ fn a_dialling_node_checks_the_identity_of_the_peer() {
     let why = CloseReason::WrongPeer { wanted: id("b"), found: "c".into() };
     assert_eq!(a.closed(ConnId(1)), Some(why));
     assert!(
-        a.transport.peers().any(|peer| peer.trouble.is_some_and(|trouble| trouble.contains("that of c")))
+        a.transport
+            .peers()
+            .any(|peer| peer.trouble.is_some_and(|trouble| trouble.contains("that of c")))
     );
 }
 
@@ -313,7 +328,10 @@ fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
     other_storage.transport.hello.storage = crate::types::StorageKind::Disk;
     let other_members = end("b", &["a", "c"], 2);
     let cases = [
-        (end_of(&settings("b", &["a"], "other"), 2), CloseReason::ClusterName { theirs: "other".into() }),
+        (
+            end_of(&settings("b", &["a"], "other"), 2),
+            CloseReason::ClusterName { theirs: "other".into() },
+        ),
         (other_version, CloseReason::Version { theirs: (8, 9) }),
         (other_id, CloseReason::OtherCluster { theirs: ClusterId(2), ours: ClusterId(1) }),
         (other_storage, CloseReason::OtherStorage { on_disk: true }),
@@ -354,7 +372,8 @@ fn a_node_that_is_too_old_is_refused_with_the_way_to_upgrade() {
     }
 }
 
-/// A joining node has other initial members by design, so it must get another reason than a disagreement.
+/// A joining node has other initial members by design, so it must get another reason than a
+/// disagreement.
 #[test]
 fn a_joining_node_learns_that_there_is_no_cluster_yet() {
     let mut joining = settings("d", &["a"], "test");
@@ -379,7 +398,10 @@ fn if_both_ends_dial_the_link_of_the_smaller_id_is_kept() {
         carry(&mut a, &mut b, ConnId(1));
         carry(&mut a, &mut b, ConnId(2));
         for end in [&mut a, &mut b] {
-            assert_eq!(end.transport.peers.values().next().and_then(|peer| peer.link), Some(ConnId(1)));
+            assert_eq!(
+                end.transport.peers.values().next().and_then(|peer| peer.link),
+                Some(ConnId(1))
+            );
             assert_eq!(end.closed(ConnId(1)), None);
         }
     }
@@ -409,12 +431,13 @@ fn a_second_link_replaces_the_first_which_delivers_nothing_more() {
     assert!(matches!(b.transport.next_delivery(), Some(Delivery::Service(..))));
 }
 
-/// A node that has just started has applied little, and needs the vote of the incarnation that its log
-/// names.
+/// A node that has just started has applied little, and needs the vote of the incarnation that its
+/// log names.
 #[test]
 fn the_incarnation_in_the_log_takes_precedence_over_the_applied_one() {
-    let of =
-        |run: u128| Membership::of(vec![Seat { id: id("a"), bound: Some(Incarnation(run)), address: None }]);
+    let of = |run: u128| {
+        Membership::of(vec![Seat { id: id("a"), bound: Some(Incarnation(run)), address: None }])
+    };
     let mut b = end("b", &["a"], 2);
     b.transport.set_members(Index(1), of(1));
     b.transport.set_latest_members(EntryId::new(5, 1), &of(3));
@@ -427,10 +450,12 @@ fn the_incarnation_in_the_log_takes_precedence_over_the_applied_one() {
     }
 }
 
-/// A node that waits for a welcome rejects any other message, and would not learn why it is refused.
+/// A node that waits for a welcome rejects any other message, and would not learn why it is
+/// refused.
 #[test]
 fn a_node_that_is_removed_during_the_handshake_is_notified_after_the_welcome() {
-    let seat = |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
+    let seat =
+        |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
     let cluster = Some(ClusterId(7));
     let both = Membership::of(vec![seat("a", 1), seat("b", 2)]);
     let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
@@ -446,13 +471,16 @@ fn a_node_that_is_removed_during_the_handshake_is_notified_after_the_welcome() {
     carry(&mut a, &mut b, ConnId(1));
     assert_eq!(b.closed(ConnId(1)), Some(CloseReason::Removed));
     let mut told = core::iter::from_fn(|| a.transport.next_delivery());
-    assert!(told.any(|told| matches!(told, Delivery::Removed { by: Index(3), by_provisional: false })));
+    assert!(
+        told.any(|told| matches!(told, Delivery::Removed { by: Index(3), by_provisional: false }))
+    );
 }
 
 #[test]
 fn a_node_that_is_admitted_again_ignores_a_goodbye_from_before() {
     let members = |run| {
-        let seat = |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
+        let seat =
+            |name: &str, run| Seat { id: id(name), bound: Some(Incarnation(run)), address: None };
         Membership::of(vec![seat("a", run), seat("b", 2)])
     };
     for returns in [false, true] {
@@ -489,7 +517,9 @@ fn two_processes_with_one_node_id_take_turns_without_a_leader() {
     let mut a = end("a", &["b"], 1);
     connect(&mut a, &mut b, ConnId(1));
     carry(&mut a, &mut b, ConnId(1));
-    for (seconds, has_leader, is_refused) in [(11, false, true), (60, true, true), (61, false, false)] {
+    for (seconds, has_leader, is_refused) in
+        [(11, false, true), (60, true, true), (61, false, false)]
+    {
         b.transport.wake(Instant::ZERO + Duration::from_secs(seconds));
         b.transport.received(ConnId(1), ping.clone());
         b.transport.set_leader(has_leader, false);
@@ -512,8 +542,8 @@ fn a_second_process_with_a_node_id_is_refused_until_the_first_is_silent() {
     carry(&mut second, &mut b, ConnId(2));
     assert_eq!(b.closed(ConnId(2)), Some(CloseReason::NameInUse { holder: Incarnation(1) }));
     assert_eq!(b.closed(ConnId(1)), None);
-    // The first process was silent for an election timeout. Followers only ping each other, less often than
-    // that.
+    // The first process was silent for an election timeout. Followers only ping each other, less
+    // often than that.
     b.transport.wake(Instant::ZERO + Duration::from_secs(11));
     b.transport.set_leader(true, false);
     let mut second = end("a", &["b"], 3);
@@ -540,7 +570,10 @@ fn invalid_frames_close_only_their_own_connection() {
     connect(&mut b, &mut a, ConnId(1));
     carry(&mut a, &mut b, ConnId(1));
     let cases = vec![
-        (Bytes::from_static(&[255; 64]), CloseReason::FrameTooLarge { size: u32::MAX as usize, limit: 4096 }),
+        (
+            Bytes::from_static(&[255; 64]),
+            CloseReason::FrameTooLarge { size: u32::MAX as usize, limit: 4096 },
+        ),
         (Bytes::from_static(&[3, 0, 0, 0, 200, 1, 2]), CloseReason::Malformed),
         (Bytes::from_static(&[1, 0, 0, 0, 4]), CloseReason::OutOfPlace),
     ];
@@ -652,12 +685,18 @@ fn a_link_with_very_slow_frames_times_out() {
 fn a_link_without_progress_in_sending_times_out() {
     for (piece, lives) in [(0, false), (1, false), (3_000, false), (10_000, true)] {
         let (mut a, mut b, _) = pair_with_a_long_frame();
-        a.transport.send_service(&id("b"), Service::Write { seq: 1, attempt: 1 }, &vec![0; 1 << 20]);
+        a.transport.send_service(
+            &id("b"),
+            Service::Write { seq: 1, attempt: 1 },
+            &vec![0; 1 << 20],
+        );
         for _ in 0..20 {
             a.transport.wake(a.transport.now + Duration::from_secs(1));
             // The peer still sends pings.
             wire::write_ping(&mut b.transport.links.get_mut(&ConnId(1)).expect("a link").out);
-            b.sent_on(ConnId(1)).into_iter().for_each(|bytes| a.transport.received(ConnId(1), bytes));
+            b.sent_on(ConnId(1))
+                .into_iter()
+                .for_each(|bytes| a.transport.received(ConnId(1), bytes));
             a.transport.drained(ConnId(1), piece);
             a.transport.tick();
             a.flush();
@@ -694,7 +733,8 @@ fn refused_connections_are_reported_once() {
         b.transport.opened(conn, Identity::Client("a".into()), Origin::Accepted);
         assert_eq!(b.closed(conn), Some(CloseReason::NotANode));
     }
-    let told = b.effects.iter().filter(|effect| matches!(effect, Effect::Event(Event::LinkDown { .. })));
+    let told =
+        b.effects.iter().filter(|effect| matches!(effect, Effect::Event(Event::LinkDown { .. })));
     assert_eq!(told.count(), 1);
 }
 
@@ -711,7 +751,8 @@ fn if_another_node_answers_the_next_address_is_dialled() {
     a.effects.clear();
     a.transport.wake(Instant::ZERO + Duration::from_secs(20));
     a.dial();
-    let tried = |effect: &Effect| matches!(effect, Effect::Dial { address, .. } if *address == moved);
+    let tried =
+        |effect: &Effect| matches!(effect, Effect::Dial { address, .. } if *address == moved);
     assert!(a.effects.iter().any(tried));
 }
 
@@ -723,7 +764,9 @@ fn a_connection_from_another_cluster_is_reported() {
     carry(&mut stranger, &mut a, ConnId(1));
     let why = CloseReason::ClusterName { theirs: "green".into() };
     let told = Event::LinkDown { peer: Identity::Node(id("stranger")), why };
-    assert!(a.effects.iter().any(|effect| matches!(effect, Effect::Event(event) if *event == told)));
+    assert!(
+        a.effects.iter().any(|effect| matches!(effect, Effect::Event(event) if *event == told))
+    );
 }
 
 /// Otherwise it would be dialled forever at the address that it has reported.
@@ -771,5 +814,8 @@ fn dials_back_off() {
         a.transport.wake(now);
     }
     assert!(pauses[0] < MIN_BACK_OFF * 2 && pauses[7] >= MAX_BACK_OFF, "{pauses:?}");
-    assert!(pauses.iter().all(|pause| *pause >= MIN_BACK_OFF && *pause < MAX_BACK_OFF * 2), "{pauses:?}");
+    assert!(
+        pauses.iter().all(|pause| *pause >= MIN_BACK_OFF && *pause < MAX_BACK_OFF * 2),
+        "{pauses:?}"
+    );
 }

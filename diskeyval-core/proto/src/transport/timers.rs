@@ -17,7 +17,10 @@ impl Transport {
         }
         self.tick_clients();
         if let Some(idle) = self.idle.filter(|idle| self.now < idle.next.at) {
-            debug_assert!(self.next_deadline().is_none_or(|next| next.at > self.now), "something is due");
+            debug_assert!(
+                self.next_deadline().is_none_or(|next| next.at > self.now),
+                "something is due"
+            );
             if idle.has_member_link {
                 self.last_member_link = self.now;
             }
@@ -37,7 +40,10 @@ impl Transport {
                 && at <= self.now
             {
                 if is_copy
-                    || self.replicas.as_ref().is_some_and(|replicas| !replicas.may_dial(address, self.now))
+                    || self
+                        .replicas
+                        .as_ref()
+                        .is_some_and(|replicas| !replicas.may_dial(address, self.now))
                 {
                     peer.trouble.get_or_insert_with(|| "the name does not lead to it".into());
                     peer.dials.failed();
@@ -49,11 +55,17 @@ impl Transport {
                 self.next_dial += 1;
                 peer.dial = Dial::Asked(dial);
                 let (peer, address) = (id.clone(), address.clone());
-                self.effects.push_back(Effect::Dial { dial, peer, address, within: self.timeouts.rpc });
+                self.effects.push_back(Effect::Dial {
+                    dial,
+                    peer,
+                    address,
+                    within: self.timeouts.rpc,
+                });
             }
         }
         self.begin_probes();
-        let has_member_link = self.peers.values().any(|peer| peer.link.is_some() && !peer.is_provisional);
+        let has_member_link =
+            self.peers.values().any(|peer| peer.link.is_some() && !peer.is_provisional);
         if has_member_link {
             self.last_member_link = self.now;
         }
@@ -119,7 +131,8 @@ impl Transport {
     }
 
     fn next_dial(&self) -> Option<Instant> {
-        let wanted = self.peers.values().filter(|peer| !self.is_outside && peer.wants_link(&self.links));
+        let wanted =
+            self.peers.values().filter(|peer| !self.is_outside && peer.wants_link(&self.links));
         let dials = wanted.filter_map(|peer| match (peer.dial, peer.dials.next()) {
             (Dial::At(at), Some(_)) => Some(at),
             _ => None,

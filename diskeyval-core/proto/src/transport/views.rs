@@ -75,7 +75,9 @@ impl Transport {
     /// Returns why a node that is no member was refused, if that was for its version.
     pub(crate) fn version_refusal(&self) -> Option<String> {
         self.reported_refusals.iter().find_map(|refusal| match refusal {
-            (Identity::Node(id), why @ CloseReason::Version { .. }) => Some(alloc::format!("{id}: {why}")),
+            (Identity::Node(id), why @ CloseReason::Version { .. }) => {
+                Some(alloc::format!("{id}: {why}"))
+            }
             _ => None,
         })
     }
@@ -97,11 +99,14 @@ impl Transport {
         trouble.unwrap_or_else(|| "not reached yet".into())
     }
 
-    /// Returns `true` if a member has no link, and its machine has refused the last dial. Its process is gone
-    /// then, not paused.
+    /// Returns `true` if a member has no link, and its machine has refused the last dial. Its
+    /// process is gone then, not paused.
     pub(crate) fn is_gone(&self, peer: &NodeId) -> bool {
-        let trouble =
-            self.peers.get(peer).filter(|peer| peer.link.is_none()).and_then(|peer| peer.trouble.as_ref());
+        let trouble = self
+            .peers
+            .get(peer)
+            .filter(|peer| peer.link.is_none())
+            .and_then(|peer| peer.trouble.as_ref());
         trouble.is_some_and(|trouble| *trouble == alloc::format!("{}", DialError::Refused))
     }
 

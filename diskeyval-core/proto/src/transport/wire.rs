@@ -1,10 +1,10 @@
 //! The content of a frame: a header in postcard format, followed by raw bytes for some kinds.
 //!
-//! New kinds are only added at the end. The version that two nodes agree on in the handshake decides which
-//! kinds they may use.
+//! New kinds are only added at the end. The version that two nodes agree on in the handshake
+//! decides which kinds they may use.
 //!
-//! Decoding a message allocates at most twice its size, plus a constant, so that a peer cannot multiply the
-//! memory that it costs.
+//! Decoding a message allocates at most twice its size, plus a constant, so that a peer cannot
+//! multiply the memory that it costs.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,8 +20,8 @@ use crate::transport::service::Service;
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, StorageKind};
 
-/// The lowest and highest supported protocol version: that of the release before, and that of this one. The table of [`Service`]
-/// has the version of each of its messages.
+/// The lowest and highest supported protocol version: that of the release before, and that of this
+/// one. The table of [`Service`] has the version of each of its messages.
 pub(crate) const VERSIONS: (u16, u16) = (6, 7);
 
 /// The longest reason in a goodbye, in bytes.
@@ -69,8 +69,8 @@ pub(crate) struct Hello {
     /// A random number for each start.
     pub(crate) boot: u128,
     pub(crate) storage: StorageKind,
-    /// A hash of the ids of the initial members, compared only between two nodes without a cluster. `None`
-    /// if the node joins an existing cluster.
+    /// A hash of the ids of the initial members, compared only between two nodes without a cluster.
+    /// `None` if the node joins an existing cluster.
     pub(crate) initial_members: Option<u64>,
     /// The entry of the last applied membership, if that admits this incarnation.
     pub(crate) seated: Option<Index>,
@@ -84,8 +84,8 @@ pub(crate) struct Hello {
     pub(crate) leader_priority: u8,
     /// The node has damaged files and does not take part.
     pub(crate) damaged: bool,
-    /// The number of certificate renewals since the start. It follows the other fields, and is left out
-    /// while it is zero.
+    /// The number of certificate renewals since the start. It follows the other fields, and is left
+    /// out while it is zero.
     #[serde(skip)]
     pub(crate) renewals: u32,
 }
@@ -121,11 +121,15 @@ impl Frame {
                 Frame::Raft(Received::LeaderMessage(leader_message, entries))
             }
             Head::LeaderMessage(LeaderMessage::Snapshot(chunk)) => {
-                let leader_message =
-                    LeaderMessage::Snapshot(SnapshotChunk { bytes: payload_of(body, rest), ..chunk });
+                let leader_message = LeaderMessage::Snapshot(SnapshotChunk {
+                    bytes: payload_of(body, rest),
+                    ..chunk
+                });
                 Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))
             }
-            Head::Service(service @ Service::Write { .. }) => Frame::Service(service, payload_of(body, rest)),
+            Head::Service(service @ Service::Write { .. }) => {
+                Frame::Service(service, payload_of(body, rest))
+            }
             Head::Hello(hello) => Frame::Hello(with_renewals(hello, rest)?),
             Head::Welcome { version, hello } => {
                 Frame::Welcome { version, hello: with_renewals(hello, rest)? }
@@ -137,12 +141,14 @@ impl Frame {
         Ok(frame)
     }
 
-    /// Returns `true` if a body has the tags of a durable message other than a vote request. Its sender has read a message of this node.
+    /// Returns `true` if a body has the tags of a durable message other than a vote request. Its
+    /// sender has read a message of this node.
     pub(super) fn is_reply(body: &[u8]) -> bool {
         matches!(body, [6, 1..=u8::MAX, ..])
     }
 
-    /// Decodes the beginning of a body. The frame lacks what follows its header: entries, or a payload.
+    /// Decodes the beginning of a body. The frame lacks what follows its header: entries, or a
+    /// payload.
     #[cfg(any(test, feature = "record"))]
     pub(crate) fn parse_head(start: &[u8]) -> Option<Frame> {
         postcard::from_bytes::<Head>(start).ok().map(Frame::from)
@@ -156,13 +162,17 @@ impl From<Head> for Frame {
             Head::LeaderMessage(leader_message) => {
                 Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))
             }
-            Head::DurableMessage(durable_message) => Frame::Raft(Received::DurableMessage(durable_message)),
+            Head::DurableMessage(durable_message) => {
+                Frame::Raft(Received::DurableMessage(durable_message))
+            }
             Head::Service(service) => Frame::Service(service, Bytes::new()),
             Head::Hello(hello) => Frame::Hello(hello),
             Head::Welcome { version, hello } => Frame::Welcome { version, hello },
             Head::Confirm => Frame::Confirm,
             // The reason appears in logs, which have one event per line.
-            Head::Goodbye { reason } => Frame::Goodbye { reason: reason.replace(char::is_control, " ") },
+            Head::Goodbye { reason } => {
+                Frame::Goodbye { reason: reason.replace(char::is_control, " ") }
+            }
             Head::Ping => Frame::Ping,
             Head::Probe(probe) => Frame::Probe(probe),
             Head::ProbeDetails(details) => Frame::ProbeDetails(details),
@@ -230,7 +240,8 @@ pub(crate) fn write_client(out: &mut BytesMut, message: ClientMessage) {
 /// So many bytes of a frame with a write of a client have all its numbers.
 pub(crate) const START_OF_CLIENT_WRITE: usize = 160;
 
-/// Returns the `seq` and `attempt` of a [`ClientMessage::Write`], from the first bytes of its frame.
+/// Returns the `seq` and `attempt` of a [`ClientMessage::Write`], from the first bytes of its
+/// frame.
 pub(crate) fn numbers_of_client_write(start: &[u8]) -> Option<(u64, u32)> {
     /// The places of [`Head::Client`] and [`ClientMessage::Write`] among their variants.
     const VARIANTS: [u32; 2] = [9, 3];
@@ -312,10 +323,14 @@ mod tests {
         let entry = Entry::new(Term(3), Payload::Noop);
         let leader_message = LeaderMessage::Append(append);
         let out = Outgoing::LeaderMessage(leader_message.clone(), 2);
-        let parsed = Frame::parse(&body(|b| write_raft(b, out, [&entry.bytes, &entry.bytes].into_iter())));
+        let parsed =
+            Frame::parse(&body(|b| write_raft(b, out, [&entry.bytes, &entry.bytes].into_iter())));
         assert_eq!(
             parsed,
-            Ok(Frame::Raft(Received::LeaderMessage(leader_message, alloc::vec![entry.clone(), entry])))
+            Ok(Frame::Raft(Received::LeaderMessage(
+                leader_message,
+                alloc::vec![entry.clone(), entry]
+            )))
         );
     }
 
@@ -361,7 +376,8 @@ mod tests {
 
     #[test]
     fn stored_is_encoded_as_in_the_manual() {
-        let stored = Outgoing::LeaderMessage(LeaderMessage::Stored { term: Term(3), index: Index(7) }, 0);
+        let stored =
+            Outgoing::LeaderMessage(LeaderMessage::Stored { term: Term(3), index: Index(7) }, 0);
         assert_eq!(body(|b| write_raft(b, stored, core::iter::empty()))[..], [5, 6, 3, 7]);
     }
 
@@ -386,20 +402,27 @@ mod tests {
         let lags = alloc::vec![(NodeId::new("n").expect("a good name"), Some(5))];
         assert_eq!(service(Service::Lags { lags })[..], [7, 21, 1, 1, b'n', 1, 5]);
         assert_eq!(service(Service::Replicated { up_to: Index(5) })[..], [7, 20, 5]);
-        let (seq, attempt, used, quota, member) = (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
-        let of_node = service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });
+        let (seq, attempt, used, quota, member) =
+            (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
+        let of_node =
+            service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });
         assert_eq!(of_node[..], [7, 16, 1, 2, 3, 4, 1, b'n']);
-        let of_client =
-            body(|b| write_client(b, ClientMessage::OutOfMemory { seq, attempt, used, quota, member }));
+        let of_client = body(|b| {
+            write_client(b, ClientMessage::OutOfMemory { seq, attempt, used, quota, member })
+        });
         assert_eq!(of_client[..], [9, 11, 1, 2, 3, 4, 1, b'n']);
     }
 
     #[test]
     fn introductions_and_the_feed_of_observers_are_encoded_as_in_the_manual() {
-        let introduction = Introduction { zone: Some("z".into()), uptime: 5, ..Introduction::default() };
+        let introduction =
+            Introduction { zone: Some("z".into()), uptime: 5, ..Introduction::default() };
         let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
-        assert_eq!(body(|b| write_service(b, Service::HostName("h".into()), &[]))[..], [7, 23, 1, b'h']);
+        assert_eq!(
+            body(|b| write_service(b, Service::HostName("h".into()), &[]))[..],
+            [7, 23, 1, b'h']
+        );
         let addresses = alloc::vec![(Address::new("h", 2).expect("an address"), 3)];
         let details = body(|b| write_probe_details(b, ProbeDetails { introduction, addresses }));
         assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 3, b'h', b':', b'2', 3]);
@@ -449,8 +472,11 @@ mod tests {
         };
         assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 0, 1, 9]);
         assert_eq!([Service::Overdue, Service::Progress].map(service), [&[7, 25][..], &[7, 26]]);
-        let complaint =
-            Service::Complaint(Complaint { term: Term(3), round_trip_ms: 50, urgency: Urgency::Replace });
+        let complaint = Service::Complaint(Complaint {
+            term: Term(3),
+            round_trip_ms: 50,
+            urgency: Urgency::Replace,
+        });
         assert_eq!(
             [Service::EchoRequest, Service::Echo, complaint].map(service),
             [&[7, 27][..], &[7, 28], &[7, 29, 3, 50, 1]]
@@ -499,7 +525,10 @@ mod tests {
             assert_eq!(written[..never.len()], never[..], "in front of it stands the same");
             assert_eq!(Frame::parse(&written), Ok(Frame::Hello(hello(renewals))));
             let written = body(|b| write_welcome(b, 1, hello(renewals)));
-            assert_eq!(Frame::parse(&written), Ok(Frame::Welcome { version: 1, hello: hello(renewals) }));
+            assert_eq!(
+                Frame::parse(&written),
+                Ok(Frame::Welcome { version: 1, hello: hello(renewals) })
+            );
         }
         // Zero is not encoded, and nothing may follow.
         for extra in [&[0][..], &[1, 0], &[0x80], &[0xff; 6]] {
@@ -519,7 +548,8 @@ mod tests {
 
     #[test]
     fn a_reason_is_one_line() {
-        let frame = Frame::parse(&body(|b| write_goodbye(b, "bye\n2026-01-01 ERROR all is lost\u{1b}[2J")));
+        let frame =
+            Frame::parse(&body(|b| write_goodbye(b, "bye\n2026-01-01 ERROR all is lost\u{1b}[2J")));
         let reason = "bye 2026-01-01 ERROR all is lost [2J".into();
         assert_eq!(frame, Ok(Frame::Goodbye { reason }));
     }
@@ -535,11 +565,20 @@ mod tests {
     fn only_replies_show_that_a_peer_reads() {
         let is_reply = |head: Head| Frame::is_reply(&postcard::to_vec(&head).expect("memory"));
         let (term, last) = (crate::types::Term(1), EntryId::default());
-        let request =
-            crate::raft::VoteRequest { term, pre: true, last, handed_over: false, configuration: last };
-        assert!(is_reply(Head::DurableMessage(DurableMessage::Appended { term, matched: Index(1) })));
+        let request = crate::raft::VoteRequest {
+            term,
+            pre: true,
+            last,
+            handed_over: false,
+            configuration: last,
+        };
+        assert!(is_reply(Head::DurableMessage(DurableMessage::Appended {
+            term,
+            matched: Index(1)
+        })));
         assert!(
-            !is_reply(Head::DurableMessage(DurableMessage::VoteRequest(request))) && !is_reply(Head::Ping)
+            !is_reply(Head::DurableMessage(DurableMessage::VoteRequest(request)))
+                && !is_reply(Head::Ping)
         );
     }
 }

@@ -6,17 +6,21 @@ use alloc::string::String;
 /// What goes on at a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Activity {
-    /// The locks of the cluster that are held. Only an answer to the program has the figures of locks.
+    /// The locks of the cluster that are held. Only an answer to the program has the figures of
+    /// locks.
     pub locks: usize,
     /// The processes that wait for them.
     pub lock_waiters: usize,
-    /// Since which revision the longest holder has its lock; and the same among the locks that have waiters.
+    /// Since which revision the longest holder has its lock; and the same among the locks that have
+    /// waiters.
     pub longest_held: [Option<u64>; 2],
     /// For the token of each holder that has waited, the revision at which its turn came.
     pub(crate) handovers: BTreeMap<u64, u64>,
-    /// The processes of this node's remote clients, by their leases. Only an answer to the program has them.
+    /// The processes of this node's remote clients, by their leases. Only an answer to the program
+    /// has them.
     pub processes: BTreeMap<u64, String>,
-    /// The latest locks that remote clients have taken from their holders: the revision, the client, and the key of the holder.
+    /// The latest locks that remote clients have taken from their holders: the revision, the
+    /// client, and the key of the holder.
     pub forced_releases: VecDeque<(u64, String, String)>,
     /// The watches that wait at this node.
     pub watches: usize,

@@ -29,11 +29,13 @@ impl Address {
     /// Creates an address from a host (IPv6 without brackets) and a port.
     ///
     /// # Errors
-    /// [`ConfigError::BadAddress`] if the host is empty, longer than 253 bytes, or has a character that is
-    /// not allowed.
+    /// [`ConfigError::BadAddress`] if the host is empty, longer than 253 bytes, or has a character
+    /// that is not allowed.
     pub fn new(host: &str, port: u16) -> Result<Address, ConfigError> {
-        let bad = |why| Err(ConfigError::BadAddress { given: host.chars().take(80).collect(), why });
-        let host_chars = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_' | b':' | b'%');
+        let bad =
+            |why| Err(ConfigError::BadAddress { given: host.chars().take(80).collect(), why });
+        let host_chars =
+            |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_' | b':' | b'%');
         if host.is_empty() {
             return bad("the host is empty");
         }
@@ -41,38 +43,40 @@ impl Address {
             return bad("the host is longer than 253 bytes");
         }
         if !host.bytes().all(host_chars) {
-            return bad(not_plain(host).unwrap_or("the host holds a character that no host name holds"));
+            return bad(
+                not_plain(host).unwrap_or("the host holds a character that no host name holds")
+            );
         }
         Ok(Address { host: host.to_string(), port })
     }
 
-    /// Returns `true` if others can dial this address: it is neither a wildcard, nor port 0, nor a bare
-    /// link-local one.
+    /// Returns `true` if others can dial this address: it is neither a wildcard, nor port 0, nor a
+    /// bare link-local one.
     pub(crate) fn can_be_dialled(&self) -> bool {
         self.port != 0 && !matches!(self.host.as_str(), "0.0.0.0" | "::") && !self.lacks_interface()
     }
 
-    /// Checks that an address from the configuration can be used. Parsing does not check this: messages and
-    /// files may hold unusable addresses and must remain readable.
+    /// Checks that an address from the configuration can be used. Parsing does not check this:
+    /// messages and files may hold unusable addresses and must remain readable.
     ///
     /// # Errors
     /// [`ConfigError::BadAddress`] if nobody can listen on the address or dial it.
     pub(crate) fn check(&self) -> Result<(), ConfigError> {
         let bad = |why| Err(ConfigError::BadAddress { given: self.to_string(), why });
         if self.lacks_interface() {
-            return bad(
-                "it is a link-local address without its network interface: add the name of that, as in [fe80::1%eth0]:8050",
-            );
+            return bad("it is a link-local address without its network interface: add the name \
+                        of that, as in [fe80::1%eth0]:8050");
         }
         let ip = self.host.split('%').next().unwrap_or_default();
         if self.host.contains(':') && ip.parse::<Ipv6Addr>().is_err() {
-            return bad("the host is neither a name nor an IP address: write host and port apart, each once");
+            return bad("the host is neither a name nor an IP address: write host and port \
+                        apart, each once");
         }
         Ok(())
     }
 
-    /// Returns `true` for a link-local IPv6 address without its interface. Such an address exists on every
-    /// interface, so the operating system does not know which one is meant.
+    /// Returns `true` for a link-local IPv6 address without its interface. Such an address exists
+    /// on every interface, so the operating system does not know which one is meant.
     fn lacks_interface(&self) -> bool {
         self.host.parse::<Ipv6Addr>().is_ok_and(|ip| ip.is_unicast_link_local())
     }
@@ -169,7 +173,8 @@ mod tests {
             let address: Address = good.parse().expect(good);
             assert_eq!(format!("{address}"), good);
         }
-        for bad in ["", "localhost", ":1", "::1:8050", "[::1:8050", "host:65536", "a b:1", "host:"] {
+        for bad in ["", "localhost", ":1", "::1:8050", "[::1:8050", "host:65536", "a b:1", "host:"]
+        {
             assert!(bad.parse::<Address>().is_err(), "{bad:?} was taken");
         }
     }
@@ -209,7 +214,9 @@ mod tests {
             let error = address.check().expect_err(useless).to_string();
             assert!(error.contains(said) && error.contains(useless), "{useless}: {error}");
         }
-        for good in ["[fe80::1%eth0]:8050", "[fe80::1%2]:8050", "[::1]:8050", "[2001:db8::1]:1", "fe80:1"] {
+        for good in
+            ["[fe80::1%eth0]:8050", "[fe80::1%2]:8050", "[::1]:8050", "[2001:db8::1]:1", "fe80:1"]
+        {
             assert_eq!(good.parse::<Address>().expect(good).check(), Ok(()), "{good}");
         }
     }

@@ -1,7 +1,7 @@
 //! Batches: several operations in one log entry.
 //!
-//! A batch is encoded when it is created, and stays bytes until it is applied. So it takes no more memory than its bytes in
-//! the log and on the way there, however many operations it has.
+//! A batch is encoded when it is created, and stays bytes until it is applied. So it takes no more
+//! memory than its bytes in the log and on the way there, however many operations it has.
 
 mod append;
 mod client;
@@ -35,10 +35,11 @@ pub const MAX_OPERATIONS: usize = 1024;
 
 const EMPTY_BOUNDS: &str = "has bounds that no number fits";
 
-/// Several operations that are applied together, in order, as one log entry. Each one sees the changes of those before it.
+/// Several operations that are applied together, in order, as one log entry. Each one sees the
+/// changes of those before it.
 ///
-/// A batch is all or nothing: if one operation does not match, nothing is changed. An [independent](Batch::independent) one
-/// leaves out the operations that do not match.
+/// A batch is all or nothing: if one operation does not match, nothing is changed. An
+/// [independent](Batch::independent) one leaves out the operations that do not match.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -91,7 +92,8 @@ pub enum Action {
     },
     /// Concerns a lease, and no key.
     Lease(LeaseAction),
-    /// Changes parts of the value. It does not match if the key is absent, or if its value is too short for the patch.
+    /// Changes parts of the value. It does not match if the key is absent, or if its value is too
+    /// short for the patch.
     Patch(Patch, Expiry),
     /// Checks the number of keys in the range that starts with this one.
     CheckCount {
@@ -100,7 +102,8 @@ pub enum Action {
         /// The bounds of the number, which are included.
         within: (u64, u64),
     },
-    /// Sets a new key, whose last digits are filled in when the batch is applied (`batch/append.rs`).
+    /// Sets a new key, whose last digits are filled in when the batch is applied
+    /// (`batch/append.rs`).
     Append(Bytes, Expiry),
 }
 
@@ -129,7 +132,8 @@ pub enum Condition {
     Is(Expect),
     /// The key exists.
     Exists,
-    /// The key is absent, and no entry after this revision has deleted it. It also fails if the state no longer knows that.
+    /// The key is absent, and no entry after this revision has deleted it. It also fails if the
+    /// state no longer knows that.
     AbsentSince(u64),
 }
 
@@ -150,18 +154,21 @@ impl Op {
         Op { key: key.into_bytes(), action, condition: None, mistake: None }
     }
 
-    /// Checks that a key is as expected, and changes nothing. If it is not, the rest of the batch is not carried out.
+    /// Checks that a key is as expected, and changes nothing. If it is not, the rest of the batch
+    /// is not carried out.
     pub fn check(key: impl IntoBytes, expect: Expect) -> Op {
         Op { condition: Some(Condition::Is(expect)), ..Op::new(key, Action::Check) }
     }
 
-    /// Checks that there is no key with this prefix, and changes nothing. Otherwise the rest of the batch is not carried out.
+    /// Checks that there is no key with this prefix, and changes nothing. Otherwise the rest of the
+    /// batch is not carried out.
     pub fn check_none(prefix: impl IntoBytes) -> Op {
         Op::new(prefix, Action::CheckNone)
     }
 
-    /// Checks that the number of keys in a range lies within bounds, and changes nothing. Otherwise the rest of the batch is not
-    /// carried out, and the result is [`OpResult::OutOfRange`] with the number. The cost does not depend on the size of the range.
+    /// Checks that the number of keys in a range lies within bounds, and changes nothing. Otherwise
+    /// the rest of the batch is not carried out, and the result is [`OpResult::OutOfRange`] with
+    /// the number. The cost does not depend on the size of the range.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -181,15 +188,20 @@ impl Op {
         Op { mistake, ..Op::new(range.start().clone(), action) }
     }
 
-    /// Sets a new key whose name is the prefix and 20 hexadecimal digits: 16 for the revision of the batch, and 4 that number its
-    /// appends. So the keys of a prefix sort in the order of their commits. [`BatchResult::appended`] returns the name, and
-    /// [`KeyRange::feed`] the range of all such names.
+    /// Sets a new key whose name is the prefix and 20 hexadecimal digits: 16 for the revision of
+    /// the batch, and 4 that number its appends. So the keys of a prefix sort in the order of their
+    /// commits. [`BatchResult::appended`] returns the name, and [`KeyRange::feed`] the range of all
+    /// such names.
     ///
-    /// It does not match if a key would sort at or above the new one among the appended keys, as after an import into a new cluster.
+    /// It does not match if a key would sort at or above the new one among the appended keys, as
+    /// after an import into a new cluster.
     #[doc(alias = "versionstamp")]
     #[doc(alias = "sequential")]
     pub fn append(prefix: impl IntoBytes, value: impl IntoBytes) -> Op {
-        Op::new(appended_key(&prefix.into_bytes(), 0, 0), Action::Append(value.into_bytes(), Expiry::Never))
+        Op::new(
+            appended_key(&prefix.into_bytes(), 0, 0),
+            Action::Append(value.into_bytes(), Expiry::Never),
+        )
     }
 
     /// Sets a key to a value. It never expires, unless [`expires`](Op::expires) says so.
@@ -204,12 +216,15 @@ impl Op {
         let expiry = expiry.into();
         let op = Op::new(key, Action::Expire(expiry));
         match expiry {
-            Expiry::Keep => Op { mistake: Some("expires a key as before, which changes nothing"), ..op },
+            Expiry::Keep => {
+                Op { mistake: Some("expires a key as before, which changes nothing"), ..op }
+            }
             _ => op.with_expiry(expiry),
         }
     }
 
-    /// Asks for the value that the operation before it leaves. In the log, it is a check without a condition.
+    /// Asks for the value that the operation before it leaves. In the log, it is a check without a
+    /// condition.
     pub(crate) fn read_back(key: impl IntoBytes) -> Op {
         Op::new(key, Action::Check)
     }
@@ -253,8 +268,8 @@ impl Op {
         Op::new(key, Action::Delete)
     }
 
-    /// Adds a number to a counter. A counter is a value that is a decimal number between `i64::MIN` and `i64::MAX`, such as
-    /// `-5` or `0`; a key that does not exist counts as 0.
+    /// Adds a number to a counter. A counter is a value that is a decimal number between `i64::MIN`
+    /// and `i64::MAX`, such as `-5` or `0`; a key that does not exist counts as 0.
     #[doc(alias = "increment")]
     pub fn add(key: impl IntoBytes, by: i64) -> Op {
         Op::new(key, Action::Add { by, within: None })
@@ -276,7 +291,8 @@ impl Op {
             Action::Set(..) | Action::Append(..) => self.with_expiry(expiry.into()),
             _ => Op {
                 mistake: Some(
-                    "has an expiry, and only `set` and `append` take one: add an `expire`, or call `add_expiring`",
+                    "has an expiry, and only `set` and `append` take one: add an `expire`, or \
+                     call `add_expiring`",
                 ),
                 ..self
             },
@@ -313,8 +329,9 @@ impl Op {
             self.mistake = Some("has two conditions: add a `check` for the other one");
         }
         if matches!(self.action, Action::CheckCount { .. } | Action::Append(..)) {
-            self.mistake =
-                Some("has a condition, which `check_count` and `append` do not take: add a `check`");
+            self.mistake = Some(
+                "has a condition, which `check_count` and `append` do not take: add a `check`",
+            );
         }
         self
     }
@@ -399,7 +416,9 @@ fn mistake(ops: &[Op]) -> Option<String> {
         match (&op.action, &op.condition) {
             (Action::Check, Some(Condition::Is(expect))) => {
                 if checks.insert(&op.key, expect).is_some_and(|other| other.excludes(expect)) {
-                    return Some(format!("operation {nth} contradicts an earlier check of the same key"));
+                    return Some(format!(
+                        "operation {nth} contradicts an earlier check of the same key"
+                    ));
                 }
             }
             _ => _ = checks.remove(&op.key),
@@ -409,8 +428,8 @@ fn mistake(ops: &[Op]) -> Option<String> {
 }
 
 impl Batch {
-    /// Carries out each operation on its own: those that do not match are left out, and the others take effect. A
-    /// [`check`](Op::check) that does not match still ends the batch there.
+    /// Carries out each operation on its own: those that do not match are left out, and the others
+    /// take effect. A [`check`](Op::check) that does not match still ends the batch there.
     #[must_use]
     pub fn independent(mut self) -> Batch {
         self.operations.independent = true;
@@ -452,7 +471,8 @@ impl Batch {
     }
 }
 
-/// A batch as a recording has it: whether it is independent, the number and bytes of its operations, and its mistake.
+/// A batch as a recording has it: whether it is independent, the number and bytes of its
+/// operations, and its mistake.
 #[cfg(any(test, feature = "record"))]
 pub(crate) type BatchParts = (bool, u32, Bytes, Option<String>);
 
@@ -491,9 +511,18 @@ mod tests {
     #[test]
     fn mistakes_are_found_before_anything_is_sent() {
         refused([], "no operation");
-        refused(alloc::vec![Op::delete("k"); MAX_OPERATIONS + 1], "1025 operations, and the limit is 1024");
-        refused([Op::delete("k"), Op::set("k", "v").within(0..=1)], "operation 2 has bounds, and only `add`");
-        refused(Op::add("k", 1).within(core::ops::RangeInclusive::new(2, 1)), "bounds that no number fits");
+        refused(
+            alloc::vec![Op::delete("k"); MAX_OPERATIONS + 1],
+            "1025 operations, and the limit is 1024",
+        );
+        refused(
+            [Op::delete("k"), Op::set("k", "v").within(0..=1)],
+            "operation 2 has bounds, and only `add`",
+        );
+        refused(
+            Op::add("k", 1).within(core::ops::RangeInclusive::new(2, 1)),
+            "bounds that no number fits",
+        );
         refused(Op::set("k", "v").only_if(Expect::Absent).only_if_exists(), "two conditions");
         refused(Op::check("k", Expect::Absent).only_if_exists(), "two conditions");
         refused(
@@ -501,20 +530,32 @@ mod tests {
             "the write has a time to live that is not between",
         );
         refused(Op::check_count(KeyRange::between("b", "a"), 0..=1), "ends before it starts");
-        refused(Op::check_count(KeyRange::all(), RangeInclusive::new(2, 1)), "bounds that no number fits");
+        refused(
+            Op::check_count(KeyRange::all(), RangeInclusive::new(2, 1)),
+            "bounds that no number fits",
+        );
         refused(Op::check_count(KeyRange::all(), 0..=1).only_if_exists(), "do not take");
         refused(Op::append("feed/", "v").only_if(Expect::Absent), "do not take");
         refused(Op::expire("k", Duration::MAX), "between 10 ms and 10 years");
         refused(Op::expire("k", Expiry::Keep), "changes nothing");
-        refused(Op::add("k", 1).expires(Duration::from_secs(1)), "only `set` and `append` take one");
+        refused(
+            Op::add("k", 1).expires(Duration::from_secs(1)),
+            "only `set` and `append` take one",
+        );
     }
 
     #[test]
     fn checks_of_the_same_state_must_not_contradict_each_other() {
         let absent = || Op::check("k", Expect::Absent);
         refused([absent(), Op::check("k", Expect::Revision(7))], "operation 2 contradicts");
-        refused([Op::check("k", Expect::Revision(7)), Op::check("k", Expect::Revision(8))], "contradicts");
-        refused([Op::check("k", Expect::value("a")), Op::check("k", Expect::value("b"))], "contradicts");
+        refused(
+            [Op::check("k", Expect::Revision(7)), Op::check("k", Expect::Revision(8))],
+            "contradicts",
+        );
+        refused(
+            [Op::check("k", Expect::value("a")), Op::check("k", Expect::value("b"))],
+            "contradicts",
+        );
         for fine in [
             Batch::from([absent(), absent(), Op::check("other", Expect::Revision(7))]),
             Batch::from([absent(), Op::set("k", "v"), Op::check("k", Expect::value("v"))]),

@@ -1,4 +1,5 @@
-//! Counts the requests of each caller of a node, so that an operator can find the one that fills the store or slows it down.
+//! Counts the requests of each caller of a node, so that an operator can find the one that fills
+//! the store or slows it down.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -58,7 +59,8 @@ impl Tally {
         self.writes == 0 && self.reads == 0
     }
 
-    /// Returns a number by which the heaviest callers are chosen. A millisecond counts as a megabyte.
+    /// Returns a number by which the heaviest callers are chosen. A millisecond counts as a
+    /// megabyte.
     pub fn weight(&self) -> u64 {
         self.blocking_micros.saturating_mul(1000).saturating_add(self.bytes + self.read_bytes)
     }
@@ -70,7 +72,8 @@ impl Tally {
 
     /// Adds a later tally.
     pub fn add(&mut self, later: &Tally) {
-        let is_less_telling = later.blocking_micros == 0 && (self.blocking_micros > 0 || later.reads == 0);
+        let is_less_telling =
+            later.blocking_micros == 0 && (self.blocking_micros > 0 || later.reads == 0);
         *self = Tally {
             writes: self.writes + later.writes,
             bytes: self.bytes + later.bytes,
@@ -109,7 +112,8 @@ impl Hash for Callers {
 }
 
 impl Callers {
-    /// Changes the tally of a caller. If there are too many, a new one takes the place of the lightest.
+    /// Changes the tally of a caller. If there are too many, a new one takes the place of the
+    /// lightest.
     pub fn update(&mut self, name: &str, change: impl FnOnce(&mut Tally)) {
         let name = &name[..name.floor_char_boundary(MAX_NAME)];
         if let Some(tally) = self.named.get_mut(name) {
@@ -126,8 +130,11 @@ impl Callers {
 
     /// Returns all callers that have read or written.
     pub fn list(&self, kind: &'static str) -> impl Iterator<Item = Caller> {
-        let all =
-            self.named.iter().map(|(name, tally)| (name.as_str(), tally)).chain([(OTHERS, &self.others)]);
+        let all = self
+            .named
+            .iter()
+            .map(|(name, tally)| (name.as_str(), tally))
+            .chain([(OTHERS, &self.others)]);
         all.filter(|(_, tally)| !tally.is_empty()).map(move |(name, tally)| Caller {
             kind,
             name: name.into(),
@@ -150,7 +157,10 @@ mod tests {
             callers.update(&name.to_string(), |tally| tally.note_write(b"other", 1));
         }
         assert_eq!(callers.list("").count(), MAX_NAMES + 1);
-        assert_eq!(callers.list("").map(|one| one.tally.bytes).sum::<u64>(), 100 + 10 * MAX_NAMES as u64);
+        assert_eq!(
+            callers.list("").map(|one| one.tally.bytes).sum::<u64>(),
+            100 + 10 * MAX_NAMES as u64
+        );
         assert!(callers.list("").any(|one| one.name == "large" && one.tally.last_key() == b"key"));
     }
 }

@@ -74,7 +74,8 @@ impl Expect {
     }
 }
 
-/// The result of a write. Each variant is final: the command was committed and applied exactly once.
+/// The result of a write. Each variant is final: the command was committed and applied exactly
+/// once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Outcome {
@@ -105,8 +106,8 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Returns the log index of the write. Revisions grow with every write and have gaps; use them as fencing
-    /// tokens.
+    /// Returns the log index of the write. Revisions grow with every write and have gaps; use them
+    /// as fencing tokens.
     pub fn revision(&self) -> u64 {
         match *self {
             Outcome::Set { revision }
@@ -117,7 +118,8 @@ impl Outcome {
     }
 }
 
-/// A value and the revision of its last change. The value is bytes, or the type that a typed read decodes.
+/// A value and the revision of its last change. The value is bytes, or the type that a typed read
+/// decodes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Versioned<T = Bytes> {
     /// The value.
@@ -137,7 +139,8 @@ impl Command {
         Command::Delete { key: key.into_bytes() }
     }
 
-    /// Creates a write that sets a key to a value if the key is as expected ([`Command::CompareAndSet`]).
+    /// Creates a write that sets a key to a value if the key is as expected
+    /// ([`Command::CompareAndSet`]).
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -153,7 +156,9 @@ impl Command {
     /// Returns the key.
     pub fn key(&self) -> &Bytes {
         match self {
-            Command::Set { key, .. } | Command::Delete { key } | Command::CompareAndSet { key, .. } => key,
+            Command::Set { key, .. }
+            | Command::Delete { key }
+            | Command::CompareAndSet { key, .. } => key,
         }
     }
 
@@ -166,7 +171,8 @@ impl Command {
         }
     }
 
-    /// Returns the outcome of the command if a batch has carried it out. `None`: that was another batch.
+    /// Returns the outcome of the command if a batch has carried it out. `None`: that was another
+    /// batch.
     pub(crate) fn outcome(&self, result: &BatchResult) -> Option<Outcome> {
         let revision = result.revision;
         match (self, &result.results[..]) {
@@ -182,24 +188,27 @@ impl Command {
         }
     }
 
-    /// Returns the size of the key and all values in bytes, as it counts for [`Limits`](crate::Limits).
+    /// Returns the size of the key and all values in bytes, as it counts for
+    /// [`Limits`](crate::Limits).
     pub fn payload(&self) -> usize {
         match self {
             Command::Set { key, value } => key.len() + value.len(),
             Command::Delete { key } => key.len(),
             Command::CompareAndSet { key, expect, value } => {
-                let expected = if let Expect::Value(expected) = expect { expected.len() } else { 0 };
+                let expected =
+                    if let Expect::Value(expected) = expect { expected.len() } else { 0 };
                 key.len() + value.len() + expected
             }
         }
     }
 }
 
-/// Returns the number in a value, if it is one that a counter can have: decimal, without leading zeros or a plus sign.
+/// Returns the number in a value, if it is one that a counter can have: decimal, without leading
+/// zeros or a plus sign.
 pub fn counter(value: &[u8]) -> Option<i64> {
     let text = core::str::from_utf8(value).ok()?;
     let digits = text.strip_prefix('-').unwrap_or(text);
-    let is_plain =
-        digits.bytes().all(|byte| byte.is_ascii_digit()) && (!digits.starts_with('0') || text == "0");
+    let is_plain = digits.bytes().all(|byte| byte.is_ascii_digit())
+        && (!digits.starts_with('0') || text == "0");
     text.parse().ok().filter(|_| is_plain)
 }

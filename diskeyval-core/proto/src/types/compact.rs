@@ -7,8 +7,9 @@ use bytes::Bytes;
 
 /// Copies the parts, one after the other, to one new allocation.
 ///
-/// [`Bytes::copy_from_slice`] needs a second allocation once the bytes are shared, and each clone and drop reads the
-/// reference count there. Entries live long and are shared by the log and the map, so that memory is rarely in a cache.
+/// [`Bytes::copy_from_slice`] needs a second allocation once the bytes are shared, and each clone
+/// and drop reads the reference count there. Entries live long and are shared by the log and the
+/// map, so that memory is rarely in a cache.
 pub fn compact(parts: &[&[u8]]) -> Bytes {
     let len = parts.iter().map(|part| part.len()).sum();
     match SIZES.get(size_class(len)) {
@@ -28,8 +29,9 @@ fn size_class(len: usize) -> usize {
 
 /// Prepares the allocator for many small allocations of this total size.
 ///
-/// In glibc, the heap of a thread grows by one page at a time, each with a system call. Those calls took 15 % of the time of a
-/// restart. A large allocation grows the heap at once, and it stays large when that is freed.
+/// In glibc, the heap of a thread grows by one page at a time, each with a system call. Those calls
+/// took 15 % of the time of a restart. A large allocation grows the heap at once, and it stays
+/// large when that is freed.
 pub(crate) fn make_room(bytes: usize) {
     if bytes >= WORTH_IT {
         drop(black_box(Vec::<u8>::with_capacity(bytes)));
@@ -41,8 +43,8 @@ const WORTH_IT: usize = 128 << 10;
 
 type Copy = fn(&[&[u8]], usize) -> Bytes;
 
-/// With the reference count, these sizes fill the blocks of common allocators. Between them, at most an eighth of a
-/// longer one is unused.
+/// With the reference count, these sizes fill the blocks of common allocators. Between them, at
+/// most an eighth of a longer one is unused.
 #[rustfmt::skip]
 const SIZES: [Copy; 48] = [
     copy::<8>, copy::<16>, copy::<24>, copy::<32>, copy::<40>, copy::<48>, copy::<56>, copy::<64>,
@@ -69,8 +71,9 @@ fn copy<const N: usize>(parts: &[&[u8]], len: usize) -> Bytes {
 /// How many byte strings are touched at once: about as many as a processor can wait for.
 pub const PREFETCH_BATCH: usize = 16;
 
-/// Reads the first byte of each. What is about to be freed one after the other is then already in the cache, with its
-/// reference count, and the processor has waited for all of it at the same time.
+/// Reads the first byte of each. What is about to be freed one after the other is then already in
+/// the cache, with its reference count, and the processor has waited for all of it at the same
+/// time.
 pub(crate) fn prefetch<'b>(bytes: impl Iterator<Item = &'b Bytes>) {
     black_box(bytes.fold(0, |sum, bytes| sum ^ bytes.first().unwrap_or(&0)));
 }

@@ -1,4 +1,5 @@
-//! Encoding of log entries. The same bytes are stored in the log, sent to each peer, and kept by the map.
+//! Encoding of log entries. The same bytes are stored in the log, sent to each peer, and kept by
+//! the map.
 //!
 //! ```text
 //! entry   = head payload
@@ -18,14 +19,15 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use crate::types::{
-    Action, ClientWrite, ClusterId, Command, Expect, Incarnation, LeaseAction, Level, Membership, NodeId,
-    Operations, Term, compact, state_bytes,
+    Action, ClientWrite, ClusterId, Command, Expect, Incarnation, LeaseAction, Level, Membership,
+    NodeId, Operations, Term, compact, state_bytes,
 };
 
 /// Content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Payload {
-    /// Bootstrap of the cluster. Until it is committed, a later leader repeats it as its first entry.
+    /// Bootstrap of the cluster. Until it is committed, a later leader repeats it as its first
+    /// entry.
     Genesis(Genesis),
     /// Nothing: the first entry of a leader in its term.
     Noop,
@@ -47,7 +49,8 @@ pub(crate) type SessionId = u64;
 pub(crate) struct Owner {
     pub(crate) node: NodeId,
     pub(crate) incarnation: Incarnation,
-    /// Random number of the process: a restarted process has the same stored state, but another session.
+    /// Random number of the process: a restarted process has the same stored state, but another
+    /// session.
     pub(crate) boot: u128,
 }
 
@@ -96,11 +99,14 @@ impl Content {
     pub(crate) fn into_operations(self) -> Option<Operations> {
         match self {
             Content::Batch(operations) => Some(operations),
-            Content::Command(command) => super::Batch::from(command.operation()).into_operations().ok(),
+            Content::Command(command) => {
+                super::Batch::from(command.operation()).into_operations().ok()
+            }
         }
     }
 
-    /// Returns the size of all keys and values in bytes, as it counts for [`Limits`](crate::Limits).
+    /// Returns the size of all keys and values in bytes, as it counts for
+    /// [`Limits`](crate::Limits).
     pub(crate) fn payload(&self) -> usize {
         match self {
             Content::Command(command) => command.payload(),
@@ -116,12 +122,13 @@ impl Content {
         }
     }
 
-    /// Returns the most by which the write can grow any state, in the bytes that count for the quota.
+    /// Returns the most by which the write can grow any state, in the bytes that count for the
+    /// quota.
     pub(crate) fn max_growth(&self) -> usize {
         match self {
-            Content::Command(Command::Set { key, value } | Command::CompareAndSet { key, value, .. }) => {
-                state_bytes::of_pair(key.len(), value.len())
-            }
+            Content::Command(
+                Command::Set { key, value } | Command::CompareAndSet { key, value, .. },
+            ) => state_bytes::of_pair(key.len(), value.len()),
             Content::Command(Command::Delete { .. }) => 0,
             Content::Batch(operations) => {
                 state_bytes::most_of_batch(operations.len(), operations.bytes.len())
@@ -157,14 +164,18 @@ impl Payload {
         match self {
             Payload::Write(write) => write.content.level(),
             Payload::Tick(_) => Level::Two,
-            Payload::Genesis(_) | Payload::Noop | Payload::Members(_) | Payload::OpenSession(_) => Level::One,
+            Payload::Genesis(_) | Payload::Noop | Payload::Members(_) | Payload::OpenSession(_) => {
+                Level::One
+            }
         }
     }
 
     /// Returns the time at which a leader has appended the entry, if it says so.
     pub(crate) fn time(&self) -> Option<u64> {
         match self {
-            Payload::Write(Write { content: Content::Batch(operations), .. }) => Some(operations.time),
+            Payload::Write(Write { content: Content::Batch(operations), .. }) => {
+                Some(operations.time)
+            }
             Payload::Tick(time) => Some(*time),
             _ => None,
         }
@@ -195,8 +206,8 @@ impl fmt::Debug for Entry {
     }
 }
 
-/// Largest number of entries in a frame, by their [weight]. It bounds the memory that many small entries
-/// take.
+/// Largest number of entries in a frame, by their [weight]. It bounds the memory that many small
+/// entries take.
 pub(crate) const MAX_BATCH_ENTRIES: usize = 4096;
 
 /// Error: the bytes are not a valid entry.
@@ -316,11 +327,16 @@ impl Entry {
                 };
                 let head = Head::CompareAndSet(head(&key, value.len()), expect_head);
                 let (bytes, [key, value, expected]) = join(term, head, [&key, &value, expected]);
-                let expect = if let Expect::Value(_) = expect { Expect::Value(expected) } else { expect };
+                let expect =
+                    if let Expect::Value(_) = expect { Expect::Value(expected) } else { expect };
                 (bytes, Command::CompareAndSet { key, expect, value })
             }
         };
-        Entry { term, bytes, payload: Payload::Write(Write { session, seq, floor, content: command.into() }) }
+        Entry {
+            term,
+            bytes,
+            payload: Payload::Write(Write { session, seq, floor, content: command.into() }),
+        }
     }
 
     /// Decodes an entry. The bytes can be arbitrary.
@@ -407,7 +423,8 @@ fn decode(bytes: &Bytes) -> Result<(Term, Payload), NotAnEntry> {
         postcard::take_from_bytes(bytes).map_err(|_| NotAnEntry)?;
     let mut at = bytes.len() - rest.len();
     let mut take = |len: u32| -> Result<Bytes, NotAnEntry> {
-        let end = at.checked_add(len as usize).filter(|end| *end <= bytes.len()).ok_or(NotAnEntry)?;
+        let end =
+            at.checked_add(len as usize).filter(|end| *end <= bytes.len()).ok_or(NotAnEntry)?;
         let part = bytes.slice(at..end);
         at = end;
         Ok(part)
@@ -465,18 +482,26 @@ fn decode(bytes: &Bytes) -> Result<(Term, Payload), NotAnEntry> {
     if valid && at == bytes.len() { Ok((term, payload)) } else { Err(NotAnEntry) }
 }
 
-fn batch(head: &BatchHead, client: Option<ClientWrite>, operations: Bytes) -> Result<Payload, NotAnEntry> {
+fn batch(
+    head: &BatchHead,
+    client: Option<ClientWrite>,
+    operations: Bytes,
+) -> Result<Payload, NotAnEntry> {
     let BatchHead { session, seq, floor, independent, count, time } = *head;
     let number = client.and_then(|client| client.number);
-    let is_numbered =
-        number.is_none_or(|number| (1..MAX_SEQ).contains(&number.seq) && number.floor <= number.seq);
-    let operations = Operations::parse(independent, count, time, operations).filter(|_| is_numbered);
+    let is_numbered = number
+        .is_none_or(|number| (1..MAX_SEQ).contains(&number.seq) && number.floor <= number.seq);
+    let operations =
+        Operations::parse(independent, count, time, operations).filter(|_| is_numbered);
     let operations = Operations { client: client.map(Box::new), ..operations.ok_or(NotAnEntry)? };
     Ok(Payload::Write(Write { session, seq, floor, content: Content::Batch(operations) }))
 }
 
 /// Encodes a batch of entries, each as its length (four bytes, little endian) and its bytes.
-pub(crate) fn write_batch<'e>(bytes: &mut BytesMut, entries: impl Iterator<Item = &'e Bytes> + Clone) {
+pub(crate) fn write_batch<'e>(
+    bytes: &mut BytesMut,
+    entries: impl Iterator<Item = &'e Bytes> + Clone,
+) {
     bytes.reserve(entries.clone().map(|entry| entry.len() + 4).sum());
     for entry in entries {
         bytes.put_u32_le(length(entry.len()));
@@ -484,8 +509,8 @@ pub(crate) fn write_batch<'e>(bytes: &mut BytesMut, entries: impl Iterator<Item 
     }
 }
 
-/// Returns how many entries one counts as in a batch. A decoded membership with short ids takes about twenty
-/// times the memory of its bytes.
+/// Returns how many entries one counts as in a batch. A decoded membership with short ids takes
+/// about twenty times the memory of its bytes.
 fn weight(entry: &[u8]) -> usize {
     // After the term comes the number of the variant.
     match postcard::take_from_bytes::<(Term, u32)>(entry) {
@@ -504,8 +529,8 @@ pub(crate) fn count_fitting_batch<'e>(entries: impl Iterator<Item = &'e Bytes>) 
     entries.map_while(fits).count()
 }
 
-/// Decodes a batch. Each entry gets its own copy, so that a small value that is kept does not keep the whole
-/// receive buffer.
+/// Decodes a batch. Each entry gets its own copy, so that a small value that is kept does not keep
+/// the whole receive buffer.
 pub(crate) fn read_batch(mut bytes: &[u8]) -> Result<Vec<Entry>, NotAnEntry> {
     let (mut entries, mut room) = (Vec::new(), MAX_BATCH_ENTRIES);
     while !bytes.is_empty() {
@@ -513,7 +538,8 @@ pub(crate) fn read_batch(mut bytes: &[u8]) -> Result<Vec<Entry>, NotAnEntry> {
         let len = u32::from_le_bytes(*len) as usize;
         let entry = rest.get(..len).ok_or(NotAnEntry)?;
         let entry = Entry::parse(compact(&[entry]))?;
-        let weight = if matches!(entry.payload, Payload::Write(_)) { 1 } else { weight(&entry.bytes) };
+        let weight =
+            if matches!(entry.payload, Payload::Write(_)) { 1 } else { weight(&entry.bytes) };
         room = room.checked_sub(weight).ok_or(NotAnEntry)?;
         if entries.is_empty() {
             // As many as there are if all are as long as the first.
@@ -546,7 +572,8 @@ mod tests {
 
     fn every_payload() -> Vec<Payload> {
         let bytes = |text: &'static str| Bytes::from_static(text.as_bytes());
-        let swap = |expect| write(Command::CompareAndSet { key: bytes("k"), expect, value: bytes("new") });
+        let swap =
+            |expect| write(Command::CompareAndSet { key: bytes("k"), expect, value: bytes("new") });
         alloc::vec![
             Payload::Genesis(Genesis {
                 cluster: ClusterId(7),
@@ -567,7 +594,9 @@ mod tests {
             swap(Expect::Value(bytes("old"))),
             swap(Expect::Revision(12)),
             write(Content::Batch(
-                Batch::from([Op::add("n", 5), Op::set("k", "v")]).into_operations().expect("no mistake")
+                Batch::from([Op::add("n", 5), Op::set("k", "v")])
+                    .into_operations()
+                    .expect("no mistake")
             )),
             write(Content::Batch(of_client(Op::set("k", "v")))),
             Payload::Tick(u64::MAX),
@@ -610,8 +639,8 @@ mod tests {
         for payload in every_payload() {
             let bytes = Entry::new(Term(5), payload).bytes;
             for cut in 0..bytes.len() {
-                // A compare-and-set that expects a value ends with that value, so it can be valid when it is
-                // cut.
+                // A compare-and-set that expects a value ends with that value, so it can be valid
+                // when it is cut.
                 if let Ok(entry) = Entry::parse(bytes.slice(..cut)) {
                     let Payload::Write(Write {
                         content: Content::Command(Command::CompareAndSet { expect, .. }),
@@ -657,8 +686,11 @@ mod tests {
             write_batch(&mut bytes, core::iter::repeat_n(&entry, count));
             read_batch(&bytes).map(|entries| entries.len())
         };
-        let genesis =
-            Genesis { cluster: ClusterId(u128::MAX), storage: StorageKind::Memory, members: members() };
+        let genesis = Genesis {
+            cluster: ClusterId(u128::MAX),
+            storage: StorageKind::Memory,
+            members: members(),
+        };
         for (payload, most) in [
             (Payload::Noop, MAX_BATCH_ENTRIES),
             (Payload::Members(members()), MAX_BATCH_ENTRIES / 32),

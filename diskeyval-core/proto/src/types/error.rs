@@ -21,21 +21,21 @@ pub use obstacle::Obstacle;
 
 /// Error of a request.
 ///
-/// A write ends with its outcome, as `Refused`, or as `Unknown`. A read never ends as `Unknown`: it has no
-/// effect that could be uncertain.
+/// A write ends with its outcome, as `Refused`, or as `Unknown`. A read never ends as `Unknown`: it
+/// has no effect that could be uncertain.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Error {
     /// The request has no effect, now or later.
     Refused(Refusal),
-    /// The request may have taken effect, or may do so later: a write that a read does not show may still
-    /// come. The outcome is final once the same node has acknowledged a later write.
+    /// The request may have taken effect, or may do so later: a write that a read does not show may
+    /// still come. The outcome is final once the same node has acknowledged a later write.
     Unknown(Doubt),
 }
 
 impl Error {
-    /// Returns `true` if the same call can succeed later and is safe to repeat: the request was refused for a
-    /// temporary reason. Returns `false` for [`Error::Unknown`], because the first call may have taken
-    /// effect.
+    /// Returns `true` if the same call can succeed later and is safe to repeat: the request was
+    /// refused for a temporary reason. Returns `false` for [`Error::Unknown`], because the first
+    /// call may have taken effect.
     pub fn is_retryable(&self) -> bool {
         match self {
             Error::Refused(
@@ -60,7 +60,9 @@ impl Error {
                     | Obstacle::NoMajority { .. }
                     | Obstacle::Undone { .. }
             ),
-            Error::Refused(Refusal::NotTransferred { why }) => !matches!(why, Hindrance::NotAMember { .. }),
+            Error::Refused(Refusal::NotTransferred { why }) => {
+                !matches!(why, Hindrance::NotAMember { .. })
+            }
             Error::Refused(_) | Error::Unknown(_) => false,
         }
     }
@@ -98,12 +100,13 @@ impl From<Refusal> for Error {
 pub enum Refusal {
     /// Too many requests are pending. Slow down and try again.
     Overloaded {
-        /// Name of the exceeded limit in the configuration (see [`Limits`](crate::Limits)), for example
-        /// `maxWrites`. `proposalTimeoutMs`: the writes before this one take too long for its time limit. `pages at once`: so
-        /// do the pages of a client's other scans.
+        /// Name of the exceeded limit in the configuration (see [`Limits`](crate::Limits)), for
+        /// example `maxWrites`. `proposalTimeoutMs`: the writes before this one take too long for
+        /// its time limit. `pages at once`: so do the pages of a client's other scans.
         limit: &'static str,
     },
-    /// A key, a value or a batch is longer than allowed, or a range has more keys than a transaction can read.
+    /// A key, a value or a batch is longer than allowed, or a range has more keys than a
+    /// transaction can read.
     TooLarge {
         /// `key`, `value`, `batch` or `range`.
         what: &'static str,
@@ -117,7 +120,8 @@ pub enum Refusal {
         /// State of the leader, and the problem with each member.
         why: String,
     },
-    /// The log has reached `logBytes`, and had no room within half of the time limit. Only reads are served.
+    /// The log has reached `logBytes`, and had no room within half of the time limit. Only reads
+    /// are served.
     LogFull {
         /// The limit in bytes.
         limit: usize,
@@ -127,11 +131,11 @@ pub enum Refusal {
         /// What the node waits for.
         why: String,
     },
-    /// The disk of the leader is full, or the leader has too many files open. Only reads are served until
-    /// that has passed. [`Status`](crate::Status) shows full disks.
+    /// The disk of the leader is full, or the leader has too many files open. Only reads are served
+    /// until that has passed. [`Status`](crate::Status) shows full disks.
     DiskFull,
-    /// The disks of so many followers are full that no write can be committed. Only reads are served until
-    /// there is room.
+    /// The disks of so many followers are full that no write can be committed. Only reads are
+    /// served until there is room.
     NoRoom {
         /// Nodes with a full disk.
         full: Vec<NodeId>,
@@ -141,14 +145,15 @@ pub enum Refusal {
     Damaged(Damage),
     /// The cluster ended the session of this node before the write was applied.
     SessionEnded,
-    /// The cluster takes no such write yet. Only during an upgrade: the first count or append of a cluster is refused
-    /// unless the leader knows that every member understands it.
+    /// The cluster takes no such write yet. Only during an upgrade: the first count or append of a
+    /// cluster is refused unless the leader knows that every member understands it.
     #[doc(alias = "upgrade")]
     NotYet {
         /// The nodes that are in the way, and why.
         why: String,
     },
-    /// An addition or an append cannot take effect on the keys as they are. Nothing of its transaction was written.
+    /// An addition or an append cannot take effect on the keys as they are. Nothing of its
+    /// transaction was written.
     NotApplied {
         /// The key, what is in the way, and what to do.
         why: String,
@@ -212,8 +217,9 @@ pub enum Refusal {
         /// Message of the codec.
         why: String,
     },
-    /// The write would grow the state above the quota ([`Limits::state_bytes`](crate::Limits::state_bytes)). Reads, deletions
-    /// and other writes that do not grow the state are served.
+    /// The write would grow the state above the quota
+    /// ([`Limits::state_bytes`](crate::Limits::state_bytes)). Reads, deletions and other writes
+    /// that do not grow the state are served.
     #[doc(alias = "quota")]
     #[doc(alias = "OOM")]
     #[non_exhaustive]
@@ -225,17 +231,19 @@ pub enum Refusal {
         /// The member that has this quota, which is the least one.
         member: NodeId,
     },
-    /// An update or a transaction did not commit within its time limit, because other writes to its keys came first.
+    /// An update or a transaction did not commit within its time limit, because other writes to its
+    /// keys came first.
     #[doc(alias = "conflict")]
     #[non_exhaustive]
     Contended {
         /// How many of its commits did not match.
         attempts: u32,
     },
-    /// A transaction of a remote client has read a key or range that the client still has to fetch. Its function is then called again, so
-    /// only that function sees this error.
+    /// A transaction of a remote client has read a key or range that the client still has to fetch.
+    /// Its function is then called again, so only that function sees this error.
     NotFetched,
-    /// The thread of this node has not run until the time limit had passed, for example because the log of the program blocks.
+    /// The thread of this node has not run until the time limit had passed, for example because the
+    /// log of the program blocks.
     Blocked {
         /// What blocks it, and what to do.
         why: &'static str,
@@ -256,7 +264,8 @@ impl Refusal {
 }
 
 impl Refusal {
-    /// How the reason of `NoQuorum` begins if the nodes do not let a client in. Programs rely on that variant, but people would be misled.
+    /// How the reason of `NoQuorum` begins if the nodes do not let a client in. Programs rely on
+    /// that variant, but people would be misled.
     pub(crate) const NO_ACCESS: &str = "access denied";
 }
 
@@ -268,7 +277,8 @@ impl fmt::Display for Refusal {
             }
             Refusal::TooLarge { what: "range", limit, .. } => write!(
                 f,
-                "the range has more than the {limit} keys that a transaction can read: give its scan a lower `limit`, or use `count`"
+                "the range has more than the {limit} keys that a transaction can read: give its \
+                 scan a lower `limit`, or use `count`"
             ),
             Refusal::TooLarge { what, size, limit } => {
                 write!(f, "the {what} has {size} bytes, and the limit is {limit}")
@@ -280,48 +290,65 @@ impl fmt::Display for Refusal {
             }
             Refusal::NotAdmitted { why } => write!(f, "not admitted: {why}"),
             Refusal::DiskFull => f.write_str(
-                "the disk of the leader is full, or the leader has too many files open (its log says which); reads go on",
+                "the disk of the leader is full, or the leader has too many files open (its log \
+                 says which); reads go on",
             ),
             Refusal::NoRoom { full } => {
-                f.write_str("no majority has room for writes, since the disks of these nodes are full: ")?;
+                f.write_str(
+                    "no majority has room for writes, since the disks of these nodes are full: ",
+                )?;
                 for (nth, node) in full.iter().enumerate() {
                     write!(f, "{}{node}", if nth > 0 { ", " } else { "" })?;
                 }
                 f.write_str(" (unless their logs say that too many files are open); reads go on")
             }
-            Refusal::Damaged(damage) => write!(f, "this node does not vote, replicate or serve: {damage}"),
+            Refusal::Damaged(damage) => {
+                write!(f, "this node does not vote, replicate or serve: {damage}")
+            }
             Refusal::SessionEnded => f.write_str("the cluster has ended this node's session"),
-            Refusal::NotYet { why } => write!(f, "this cluster takes no such request yet: {why}; finish the upgrade of all nodes, and try again"),
+            Refusal::NotYet { why } => write!(
+                f,
+                "this cluster takes no such request yet: {why}; finish the upgrade of all nodes, \
+                 and try again"
+            ),
             Refusal::BadBatch { why } | Refusal::NotApplied { why } => f.write_str(why),
             Refusal::BadTtl { given } => {
                 write!(f, "a time to live of {given:?} is not possible: use 10 ms to 10 years")
             }
             Refusal::LeaseEnded => f.write_str("the lease has ended: ask for a new one"),
-            Refusal::LeaseFull => {
-                f.write_str("the lease has 4096 keys, or the cluster 65,536 leases: end some of them")
-            }
+            Refusal::LeaseFull => f.write_str(
+                "the lease has 4096 keys, or the cluster 65,536 leases: end some of them",
+            ),
             Refusal::NotTransferred { why } => write!(f, "leadership was not handed over: {why}"),
             Refusal::MembershipBusy { under_way } => {
-                write!(f, "another change of the members is under way ({under_way}): wait for its end")
+                write!(
+                    f,
+                    "another change of the members is under way ({under_way}): wait for its end"
+                )
             }
             Refusal::NotChanged { why } => write!(f, "the members were not changed: {why}"),
             Refusal::NothingToRecover { why } => write!(f, "nothing is recovered: {why}"),
-            Refusal::ReversedRange => f.write_str("the range ends before it starts: exchange its bounds"),
+            Refusal::ReversedRange => {
+                f.write_str("the range ends before it starts: exchange its bounds")
+            }
             Refusal::NotInitialized { why } => write!(f, "no cluster was started: {why}"),
             Refusal::ByNode { why, .. } => f.write_str(why),
             Refusal::Stopped => f.write_str("the node was stopped"),
             Refusal::Halted(fault) => write!(f, "the node has halted: {fault}"),
             Refusal::OutOfMemory { used, quota, member } => write!(
                 f,
-                "out of memory: the write would take the keys ({used} bytes now) above the quota of {member} (`stateBytes`, {quota} \
-                 bytes): delete keys, or give {member} more memory; reads and deletions go on"
+                "out of memory: the write would take the keys ({used} bytes now) above the quota \
+                 of {member} (`stateBytes`, {quota} bytes): delete keys, or give {member} more \
+                 memory; reads and deletions go on"
             ),
             Refusal::Contended { attempts } => write!(
                 f,
-                "other writes to the same keys came first until the time was up ({attempts} conflicts): try again, spread the \
-                 writes over more keys, or count by `add`"
+                "other writes to the same keys came first until the time was up ({attempts} \
+                 conflicts): try again, spread the writes over more keys, or count by `add`"
             ),
-            Refusal::NotFetched => f.write_str("the key is not fetched yet: return this error, and the transaction runs again"),
+            Refusal::NotFetched => f.write_str(
+                "the key is not fetched yet: return this error, and the transaction runs again",
+            ),
             Refusal::Blocked { why } => write!(f, "the thread of the node is blocked: {why}"),
             Refusal::Codec { why } => write!(f, "the value does not fit its type: {why}"),
         }
@@ -384,8 +411,9 @@ impl fmt::Display for Damage {
 }
 
 /// The way from a node that runs alone to a cluster.
-const GROW: &str = "To take the keys of a node that runs alone to a cluster, run `diskeyval ctl backup FILE` at that node, \
-    and `diskeyval restore --from FILE --id n1 --data DIR` into a new directory";
+const GROW: &str = "To take the keys of a node that runs alone to a cluster, run `diskeyval ctl \
+                    backup FILE` at that node, and `diskeyval restore --from FILE --id n1 --data \
+                    DIR` into a new directory";
 
 impl fmt::Display for StorageFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -393,29 +421,37 @@ impl fmt::Display for StorageFault {
             StorageFault::OtherNode { ours, theirs } if theirs.as_str() == ID_OF_ALONE => {
                 write!(
                     f,
-                    "the directory belongs to node {theirs}, and this is {ours}: give each node its own. {GROW}"
+                    "the directory belongs to node {theirs}, and this is {ours}: give each node \
+                     its own. {GROW}"
                 )
             }
             StorageFault::OtherCluster { ours, theirs } if theirs == CLUSTER_OF_ALONE => {
                 write!(
                     f,
-                    "the directory belongs to {theirs}, and this node is of the cluster {ours:?}. {GROW}"
+                    "the directory belongs to {theirs}, and this node is of the cluster {ours:?}. \
+                     {GROW}"
                 )
             }
             StorageFault::OtherNode { ours, theirs } => {
                 write!(
                     f,
-                    "the directory belongs to node {theirs}, and this is {ours}: give each node its own"
+                    "the directory belongs to node {theirs}, and this is {ours}: give each node \
+                     its own"
                 )
             }
             StorageFault::OtherCluster { ours, theirs } => {
                 write!(
                     f,
-                    "the directory belongs to a node of the cluster {theirs:?}, and this one is of {ours:?}"
+                    "the directory belongs to a node of the cluster {theirs:?}, and this one is \
+                     of {ours:?}"
                 )
             }
             StorageFault::Newer { file, format } => {
-                write!(f, "{file} is of format {format}, which this version does not know: use a later one")
+                write!(
+                    f,
+                    "{file} is of format {format}, which this version does not know: use a later \
+                     one"
+                )
             }
             StorageFault::Damaged(damage) => damage.fmt(f),
             StorageFault::Failed { what, why } => {
@@ -441,7 +477,8 @@ pub enum ConfigError {
         /// What is wrong with it.
         why: &'static str,
     },
-    /// The peer list contains this node, at another address than the one at which it listens or that it advertises.
+    /// The peer list contains this node, at another address than the one at which it listens or
+    /// that it advertises.
     PeerIsSelf {
         /// Id of this node.
         id: NodeId,
@@ -483,7 +520,8 @@ pub enum ConfigError {
     },
     /// `join` is set, but `peers` is empty.
     NobodyToJoin,
-    /// The command or `from_env` would start a node of a cluster without a directory, and `temporary` is not set.
+    /// The command or `from_env` would start a node of a cluster without a directory, and
+    /// `temporary` is not set.
     NoDirectory,
     /// A client has no node to connect to.
     NoNodes,
@@ -553,7 +591,8 @@ pub enum ConfigError {
     },
     /// The password for Redis clients is empty. Everybody could give it.
     EmptyRedisPassword,
-    /// A port for Redis clients is configured, and the program was built without the feature `redis`.
+    /// A port for Redis clients is configured, and the program was built without the feature
+    /// `redis`.
     NoRedis,
     /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
     NoTls12,
@@ -588,80 +627,101 @@ impl fmt::Display for ConfigError {
         match self {
             ConfigError::BadNodeId { given } => write!(
                 f,
-                "{given:?} is no node id: use 1 to 63 of A-Z a-z 0-9 _ . - and not the reserved word `client`"
+                "{given:?} is no node id: use 1 to 63 of A-Z a-z 0-9 _ . - and not the reserved \
+                 word `client`"
             ),
             ConfigError::BadAddress { given, why } => {
                 write!(
                     f,
-                    "the address {given:?} cannot be used: {why} (HOST:PORT is wanted, [HOST]:PORT for IPv6)"
+                    "the address {given:?} cannot be used: {why} (HOST:PORT is wanted, \
+                     [HOST]:PORT for IPv6)"
                 )
             }
             ConfigError::PeerIsSelf { id } => {
                 write!(
                     f,
-                    "the peer list names {id}, which is this node, at another address than its own: listen on that port, \
-                     advertise that address, or list only the others"
+                    "the peer list names {id}, which is this node, at another address than its \
+                     own: listen on that port, advertise that address, or list only the others"
                 )
             }
             ConfigError::NotListed { id } => {
                 write!(
                     f,
-                    "the list of members does not name {id}, which is this node: add it, or correct its id"
+                    "the list of members does not name {id}, which is this node: add it, or \
+                     correct its id"
                 )
             }
-            ConfigError::BadPath { given } => write!(f, "the path {given:?} is not UTF-8: use another one"),
+            ConfigError::BadPath { given } => {
+                write!(f, "the path {given:?} is not UTF-8: use another one")
+            }
             ConfigError::DuplicatePeer { id } => write!(f, "the peer list names {id} twice"),
             ConfigError::TooManyMembers { given, limit } => {
                 write!(f, "{given} members were given, and a cluster has at most {limit}")
             }
             ConfigError::OpenRedis { address } => write!(
                 f,
-                "everybody who reaches {address} could read and change all keys: set a password for Redis clients, or listen on 127.0.0.1"
+                "everybody who reaches {address} could read and change all keys: set a password \
+                 for Redis clients, or listen on 127.0.0.1"
             ),
             ConfigError::BadDiscovery { why } => write!(f, "`discovery` cannot be used: {why}"),
             ConfigError::BadSecret { why } => write!(f, "the secret cannot be used: {why}"),
-            ConfigError::BadVariable { name, why } => write!(f, "the variable {name} cannot be used: {why}"),
-            ConfigError::EmptyRedisPassword => {
-                f.write_str("the password for Redis clients is empty: give one, or remove the option `password`")
+            ConfigError::BadVariable { name, why } => {
+                write!(f, "the variable {name} cannot be used: {why}")
             }
+            ConfigError::EmptyRedisPassword => f.write_str(
+                "the password for Redis clients is empty: give one, or remove the option \
+                 `password`",
+            ),
             ConfigError::AloneInCluster { option } => write!(
                 f,
-                "`alone` (--alone, DISKEYVAL_ALONE) is set beside {option}, so this node would share no data and no lock with its \
-                 cluster: remove `alone` from flags, variables and file. For development, remove the other option"
+                "`alone` (--alone, DISKEYVAL_ALONE) is set beside {option}, so this node would \
+                 share no data and no lock with its cluster: remove `alone` from flags, variables \
+                 and file. For development, remove the other option"
             ),
             ConfigError::BadDirectory { why } => f.write_str(why),
             ConfigError::EmptyPrefix { name } => write!(
                 f,
-                "the prefix in `{name}=` is empty, which would allow all keys: is a variable not set? To allow all keys, give `{name}`"
+                "the prefix in `{name}=` is empty, which would allow all keys: is a variable not \
+                 set? To allow all keys, give `{name}`"
             ),
             ConfigError::NoRedis => f.write_str(
-                "this program has no port for Redis clients: build it with the feature `redis` of diskeyval, \
-                 or remove the option `redis` (DISKEYVAL_REDIS)",
+                "this program has no port for Redis clients: build it with the feature `redis` of \
+                 diskeyval, or remove the option `redis` (DISKEYVAL_REDIS)",
             ),
-            ConfigError::NoTls12 => {
-                f.write_str("this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or remove the option `tls12`")
-            }
+            ConfigError::NoTls12 => f.write_str(
+                "this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or \
+                 remove the option `tls12`",
+            ),
             ConfigError::BadRedisFile { path, why } => {
                 write!(f, "cannot use {path} for Redis clients: {why}")
             }
             ConfigError::NobodyToJoin => f.write_str(
-                "a node that joins a cluster needs to know a member of it: list one among the peers",
+                "a node that joins a cluster needs to know a member of it: list one among the \
+                 peers",
             ),
             ConfigError::NoDirectory => f.write_str(
-                "this node has no directory, so its data would be lost when it stops: give --data DIR or DISKEYVAL_DATA. To keep the \
-                data in memory only, give --temporary or DISKEYVAL_TEMPORARY=true",
+                "this node has no directory, so its data would be lost when it stops: give --data \
+                 DIR or DISKEYVAL_DATA. To keep the data in memory only, give --temporary or \
+                 DISKEYVAL_TEMPORARY=true",
             ),
-            ConfigError::NoNodes => f.write_str("a client needs the address of a node to connect to"),
+            ConfigError::NoNodes => {
+                f.write_str("a client needs the address of a node to connect to")
+            }
             ConfigError::BadClientName { given } => write!(
                 f,
-                "{given:?} is no name of a client: use 1 to 63 of A-Z a-z 0-9 _ . - and not the reserved word `client`"
+                "{given:?} is no name of a client: use 1 to 63 of A-Z a-z 0-9 _ . - and not the \
+                 reserved word `client`"
             ),
             ConfigError::BadInstance { given } => write!(
                 f,
-                "{given:?} cannot name an instance of a client: use 1 to 63 of A-Z a-z 0-9 _ . - and not the reserved word `client`"
+                "{given:?} cannot name an instance of a client: use 1 to 63 of A-Z a-z 0-9 _ . - \
+                 and not the reserved word `client`"
             ),
             ConfigError::BadDrift { given } => {
-                write!(f, "maxClockDriftPermille is {given}: it must be 1 to 500, or not there at all")
+                write!(
+                    f,
+                    "maxClockDriftPermille is {given}: it must be 1 to 500, or not there at all"
+                )
             }
             ConfigError::BadTiming { option, given, must } => {
                 write!(f, "`{option}` is {given:?}, and must be {must}")

@@ -8,8 +8,8 @@ use super::LeaseId;
 
 /// When a key expires.
 ///
-/// A key never expires early. It is gone soon after its time, as long as there is a leader: time without one hardly counts, so
-/// that an outage ends no leases.
+/// A key never expires early. It is gone soon after its time, as long as there is a leader: time
+/// without one hardly counts, so that an outage ends no leases.
 #[doc(alias = "ttl")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -38,7 +38,8 @@ impl From<LeaseId> for Expiry {
 }
 
 /// The shortest and the longest time to live.
-pub const TTLS: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
+pub const TTLS: [Duration; 2] =
+    [Duration::from_millis(10), Duration::from_secs(10 * 365 * 24 * 3600)];
 
 /// Returns a time in milliseconds.
 pub fn millis(span: Duration) -> u64 {
@@ -49,7 +50,10 @@ pub fn millis(span: Duration) -> u64 {
 pub fn whole(ttl: Duration) -> Option<Duration> {
     let [least, most] = TTLS;
     let millis = ttl.as_nanos().div_ceil(1_000_000);
-    (least..=most).contains(&ttl).then(|| u64::try_from(millis).ok().map(Duration::from_millis)).flatten()
+    (least..=most)
+        .contains(&ttl)
+        .then(|| u64::try_from(millis).ok().map(Duration::from_millis))
+        .flatten()
 }
 
 impl Expiry {

@@ -9,11 +9,12 @@ use serde::{Deserialize, Serialize};
 pub enum FileName {
     /// `superblock`: names the node, its incarnation, and the files that count.
     Superblock,
-    /// `wal-…`: a segment of the write-ahead log. Segments and snapshots are numbered together from 1, and no
-    /// number is used twice.
+    /// `wal-…`: a segment of the write-ahead log. Segments and snapshots are numbered together from
+    /// 1, and no number is used twice.
     #[doc(alias = "wal")]
     Segment(u64),
-    /// `snapshot-…`: the whole state at one log index. The number is that of the file, not the index.
+    /// `snapshot-…`: the whole state at one log index. The number is that of the file, not the
+    /// index.
     Snapshot(u64),
 }
 
@@ -33,7 +34,8 @@ const MAX_NUMBER: u64 = 1 << 31;
 impl FileName {
     /// Parses a file name. Returns `None` for any other file.
     pub fn parse(name: &str) -> Option<FileName> {
-        let number = |hex: &str| u64::from_str_radix(hex, 16).ok().filter(|number| *number < MAX_NUMBER);
+        let number =
+            |hex: &str| u64::from_str_radix(hex, 16).ok().filter(|number| *number < MAX_NUMBER);
         let file = match name.split_once('-') {
             None => FileName::Superblock,
             Some(("wal", hex)) => FileName::Segment(number(hex)?),
@@ -52,7 +54,8 @@ mod tests {
 
     #[test]
     fn names_are_read_as_they_are_written_and_in_no_other_form() {
-        for file in [FileName::Superblock, FileName::Segment(1), FileName::Snapshot(MAX_NUMBER - 1)] {
+        for file in [FileName::Superblock, FileName::Segment(1), FileName::Snapshot(MAX_NUMBER - 1)]
+        {
             assert_eq!(FileName::parse(&file.to_string()), Some(file));
         }
         for foreign in [

@@ -15,7 +15,8 @@ use crate::types::ConfigError;
 /// The id of a node that runs alone.
 pub(crate) const ID_OF_ALONE: &str = "alone";
 
-/// The name of its cluster. The directory stores it, so no replica of a real cluster starts from that directory.
+/// The name of its cluster. The directory stores it, so no replica of a real cluster starts from
+/// that directory.
 pub(crate) const CLUSTER_OF_ALONE: &str = "a node that runs alone";
 
 /// Id of a node: 1 to 63 of `A-Z a-z 0-9 _ . -`, compared byte for byte. `client` is reserved.
@@ -36,7 +37,11 @@ impl NodeId {
     /// [`ConfigError::BadNodeId`] if it is not 1 to 63 of `A-Z a-z 0-9 _ . -`, or is `client`.
     pub fn new(name: &str) -> Result<NodeId, ConfigError> {
         let allowed = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-');
-        if name.is_empty() || name.len() > Self::MAX_LEN || !name.bytes().all(allowed) || name == "client" {
+        if name.is_empty()
+            || name.len() > Self::MAX_LEN
+            || !name.bytes().all(allowed)
+            || name == "client"
+        {
             // The id can come from an unauthenticated peer, so the error quotes a part of it only.
             return Err(ConfigError::BadNodeId { given: name.chars().take(80).collect() });
         }
@@ -63,7 +68,8 @@ impl NodeId {
 impl Ord for NodeId {
     fn cmp(&self, other: &NodeId) -> Ordering {
         // No name has a zero, so a head that ends with one is the whole name.
-        let rest = || if self.head & 0xff == 0 { Ordering::Equal } else { self.name.cmp(&other.name) };
+        let rest =
+            || if self.head & 0xff == 0 { Ordering::Equal } else { self.name.cmp(&other.name) };
         self.head.cmp(&other.head).then_with(rest)
     }
 }
@@ -161,8 +167,8 @@ number! {
     Index, u64, "{}"
 }
 number! {
-    /// Random id of a node's stored state. A node that loses its data gets a new one; a memory-only node gets
-    /// one at every start. A vote counts only with the admitted incarnation of its node.
+    /// Random id of a node's stored state. A node that loses its data gets a new one; a memory-only
+    /// node gets one at every start. A vote counts only with the admitted incarnation of its node.
     Incarnation, u128, "{:032x}"
 }
 number! {
@@ -240,8 +246,8 @@ impl EntryId {
         EntryId { index: Index(index), term: Term(term) }
     }
 
-    /// Returns `true` if a log that ends with this entry is at least as up-to-date as one that ends with
-    /// `other`: the later last term wins, then the longer log (Raft, 5.4.1).
+    /// Returns `true` if a log that ends with this entry is at least as up-to-date as one that ends
+    /// with `other`: the later last term wins, then the longer log (Raft, 5.4.1).
     pub(crate) fn at_least_as_complete_as(self, other: EntryId) -> bool {
         let is_later = (self.term, self.index) >= (other.term, other.index);
         let is_longer = || (self.index, self.term) >= (other.index, other.term);
@@ -285,9 +291,21 @@ mod tests {
 
     #[test]
     fn names_are_ordered_as_their_bytes_are() {
+        let names = [
+            "",
+            "A",
+            "a",
+            "a.",
+            "a1",
+            "node-10",
+            "node-100",
+            "node-1000",
+            "node-1001",
+            "node-101",
+            "node-9",
+        ];
         let names =
-            ["", "A", "a", "a.", "a1", "node-10", "node-100", "node-1000", "node-1001", "node-101", "node-9"];
-        let names = names.map(|name| if name.is_empty() { NodeId::nobody() } else { NodeId::of(name) });
+            names.map(|name| if name.is_empty() { NodeId::nobody() } else { NodeId::of(name) });
         for one in &names {
             for other in &names {
                 assert_eq!(one.cmp(other), one.as_str().cmp(other.as_str()), "{one} and {other}");

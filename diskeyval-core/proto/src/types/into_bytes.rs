@@ -9,11 +9,12 @@ use bytes::{Bytes, BytesMut};
 
 /// Bytes or text that can be a key or a value. Owned data is moved, borrowed data is copied.
 ///
-/// A reference to any type with `AsRef<[u8]>` qualifies. Implement this trait for types that you want to pass
-/// by value.
+/// A reference to any type with `AsRef<[u8]>` qualifies. Implement this trait for types that you
+/// want to pass by value.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a key or a value",
-    note = "convert it first: `let key: Bytes = key.into();`; a generic function takes `impl IntoBytes`"
+    note = "convert it first: `let key: Bytes = key.into();`; a generic function takes `impl \
+            IntoBytes`"
 )]
 pub trait IntoBytes {
     /// Converts it to [`Bytes`].

@@ -40,7 +40,8 @@ impl KeyRange {
     /// All keys that begin with `prefix`. An empty prefix selects all keys.
     pub fn prefix(prefix: impl IntoBytes) -> KeyRange {
         let start = prefix.into_bytes();
-        // The first key after them: the last byte that can be incremented is, and the range ends there.
+        // The first key after them: the last byte that can be incremented is, and the range ends
+        // there.
         let end = start.iter().rposition(|byte| *byte < u8::MAX).map(|last| {
             let mut end = BytesMut::from(start.get(..=last).unwrap_or_default());
             if let Some(byte) = end.last_mut() {
@@ -53,15 +54,16 @@ impl KeyRange {
 
     /// All keys from `start` on that are less than `end`.
     ///
-    /// If `end` is less than `start`, the range is reversed: it has no keys, and scans and watches refuse it.
+    /// If `end` is less than `start`, the range is reversed: it has no keys, and scans and watches
+    /// refuse it.
     pub fn between(start: impl IntoBytes, end: impl IntoBytes) -> KeyRange {
         KeyRange { start: start.into_bytes(), end: Some(end.into_bytes()) }
     }
 
     /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
     ///
-    /// Read a feed with this range. The whole prefix can have other keys that sort after all entries, and a cursor that has reached
-    /// one of those misses every later entry.
+    /// Read a feed with this range. The whole prefix can have other keys that sort after all
+    /// entries, and a cursor that has reached one of those misses every later entry.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -75,7 +77,8 @@ impl KeyRange {
         KeyRange::prefix([&prefix.into_bytes()[..], b"0"].concat())
     }
 
-    /// Returns the part of this range whose keys are greater than `key`. With the last key that was read, this is a cursor.
+    /// Returns the part of this range whose keys are greater than `key`. With the last key that was
+    /// read, this is a cursor.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -96,7 +99,8 @@ impl KeyRange {
         KeyRange { start: self.start.max(next), end: self.end }
     }
 
-    /// Returns the part of this range whose keys are less than `key`: the cursor of a [reversed](crate::Scan::reversed) scan.
+    /// Returns the part of this range whose keys are less than `key`: the cursor of a
+    /// [reversed](crate::Scan::reversed) scan.
     #[must_use]
     pub fn before(self, key: impl IntoBytes) -> KeyRange {
         let key = key.into_bytes().max(self.start.clone());
@@ -189,15 +193,20 @@ mod tests {
     #[test]
     fn a_range_is_reversed_only_if_it_ends_before_it_starts() {
         assert!(KeyRange::between("b", "a").is_reversed());
-        assert!(!KeyRange::between("a", "a").is_reversed() && !KeyRange::between("a", "a").contains(b"a"));
+        assert!(
+            !KeyRange::between("a", "a").is_reversed()
+                && !KeyRange::between("a", "a").contains(b"a")
+        );
     }
 
     #[test]
     fn a_range_is_within_another_that_has_all_its_keys() {
         let jobs = KeyRange::prefix("jobs/");
-        for within in
-            [KeyRange::one("jobs/"), KeyRange::prefix("jobs/a"), KeyRange::between("jobs/a", "jobs0")]
-        {
+        for within in [
+            KeyRange::one("jobs/"),
+            KeyRange::prefix("jobs/a"),
+            KeyRange::between("jobs/a", "jobs0"),
+        ] {
             assert!(within.is_within(&jobs) && within.is_within(&KeyRange::all()), "{within:?}");
         }
         for other in [KeyRange::all(), KeyRange::one("jobs"), KeyRange::from_key("jobs/a".into())] {
@@ -230,7 +239,10 @@ mod tests {
         let key = Bytes::from_static(b"b");
         let (after, before) = (range.rest(&key, false), range.rest(&key, true));
         assert!(
-            !after.contains(b"b") && after.contains(b"b\0") && after.contains(b"c") && !after.contains(b"d")
+            !after.contains(b"b")
+                && after.contains(b"b\0")
+                && after.contains(b"c")
+                && !after.contains(b"d")
         );
         assert!(!before.contains(b"b") && before.contains(b"a\xff") && before.contains(b"a"));
     }

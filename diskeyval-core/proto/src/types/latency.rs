@@ -1,5 +1,6 @@
-//! How long requests and fsyncs take. A request is measured where it arrives: by the driver, by the Redis port, or, for remote
-//! clients, by the engine. Its one record feeds the histograms, the list of the slowest, and the tally of its caller.
+//! How long requests and fsyncs take. A request is measured where it arrives: by the driver, by the
+//! Redis port, or, for remote clients, by the engine. Its one record feeds the histograms, the list
+//! of the slowest, and the tally of its caller.
 
 use alloc::format;
 use alloc::string::String;
@@ -12,8 +13,8 @@ use super::{Instant, NodeId, Tally, millis};
 
 /// The upper bounds of a histogram, in microseconds.
 pub const BUCKETS: [u64; 15] = [
-    100, 250, 500, 1000, 2500, 5000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
-    10_000_000,
+    100, 250, 500, 1000, 2500, 5000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000,
+    2_500_000, 10_000_000,
 ];
 
 /// How many of the slowest are kept, and for how long.
@@ -96,7 +97,8 @@ impl Begun {
 pub struct Latencies {
     /// For each kind: the count in each bucket and beyond the last, and the sum in microseconds.
     pub histograms: [([u64; BUCKETS.len() + 1], u64); 3],
-    /// With the microseconds that each took and the caller, the slowest first. The program of the node has no name here.
+    /// With the microseconds that each took and the caller, the slowest first. The program of the
+    /// node has no name here.
     pub slowest: Vec<(u64, Begun, String)>,
     /// When old ones were last dropped.
     pub now: Instant,
@@ -125,7 +127,9 @@ impl SlowDisks {
         let (fsync, timeout) = (self.fsync?, self.election_timeout);
         let verdict = match fsync >= HUNG.max(timeout * 4) {
             true => "which hangs: check the disk, or move this node to another machine".into(),
-            false => format!("too long for the election timeout: {}", slow_disk_remedy(fsync, timeout)),
+            false => {
+                format!("too long for the election timeout: {}", slow_disk_remedy(fsync, timeout))
+            }
         };
         Some(format!("{SLOW_FSYNC} {} ms on the disk of this node, {verdict}", millis(fsync)))
     }
@@ -136,7 +140,8 @@ impl SlowDisks {
     }
 }
 
-/// Says what to do about fsyncs that take so long. The timeout that it suggests has room for those of two elections.
+/// Says what to do about fsyncs that take so long. The timeout that it suggests has room for those
+/// of two elections.
 pub(crate) fn slow_disk_remedy(fsync: Duration, timeout: Duration) -> String {
     let enough = millis(fsync).div_ceil(25).saturating_mul(100);
     format!(
@@ -178,8 +183,10 @@ impl Latencies {
     fn rank(&mut self, took: u64, begun: &Begun, caller: impl FnOnce() -> String) {
         if self.slowest.get(SLOWEST - 1).is_none_or(|(least, ..)| *least < took) {
             self.slowest.truncate(SLOWEST - 1);
-            self.slowest
-                .insert(self.slowest.partition_point(|(other, ..)| *other >= took), (took, *begun, caller()));
+            self.slowest.insert(
+                self.slowest.partition_point(|(other, ..)| *other >= took),
+                (took, *begun, caller()),
+            );
         }
     }
 
@@ -191,7 +198,10 @@ impl Latencies {
         }
         self.drop_old(now);
         other.drop_old(now);
-        other.slowest.iter().for_each(|(took, begun, caller)| self.rank(*took, begun, || caller.clone()));
+        other
+            .slowest
+            .iter()
+            .for_each(|(took, begun, caller)| self.rank(*took, begun, || caller.clone()));
     }
 }
 

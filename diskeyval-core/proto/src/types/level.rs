@@ -2,7 +2,8 @@
 
 use super::Incarnation;
 
-/// The newest kind of entry that a log or a state has seen. Programs know all levels up to their own.
+/// The newest kind of entry that a log or a state has seen. Programs know all levels up to their
+/// own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Level {
     /// The entries that every program understands.
@@ -12,7 +13,8 @@ pub(crate) enum Level {
     Two,
     /// Also patches of values, and the condition that a key has been absent since a revision.
     Three,
-    /// Also checks of the number of keys in a range, and appends. Only a program that asks for one of them raises a cluster to it.
+    /// Also checks of the number of keys in a range, and appends. Only a program that asks for one
+    /// of them raises a cluster to it.
     Four,
 }
 
@@ -46,7 +48,8 @@ impl Level {
         }
     }
 
-    /// Returns the first supported version of the messages of clients and observers whose programs understand this level.
+    /// Returns the first supported version of the messages of clients and observers whose programs
+    /// understand this level.
     pub(crate) fn client_version(self) -> u16 {
         match self {
             Level::One | Level::Two | Level::Three => 7,
@@ -60,13 +63,14 @@ impl Level {
     }
 }
 
-/// The last six bytes of an incarnation are these four, and the level of the program that has drawn it. Older programs draw all
-/// bytes at random, and never look into them.
+/// The last six bytes of an incarnation are these four, and the level of the program that has drawn
+/// it. Older programs draw all bytes at random, and never look into them.
 const MARK: u32 = u32::from_be_bytes(*b"dkvL");
 
 impl Incarnation {
-    /// Returns a random incarnation that names the level of its program. The membership has the incarnations of all members, so it
-    /// tells every later leader what a member understands, even if that member is down.
+    /// Returns a random incarnation that names the level of its program. The membership has the
+    /// incarnations of all members, so it tells every later leader what a member understands, even
+    /// if that member is down.
     pub(crate) fn new(random: u128, level: Level) -> Incarnation {
         Incarnation(random >> 48 << 48 | u128::from(MARK) << 16 | u128::from(level.number()))
     }
@@ -74,6 +78,7 @@ impl Incarnation {
     /// Returns `true` if a program that understands this level has drawn the incarnation.
     pub(crate) fn was_created_by_release_with(self, level: Level) -> bool {
         let [.., m0, m1, m2, m3, l0, l1] = self.0.to_be_bytes();
-        u32::from_be_bytes([m0, m1, m2, m3]) == MARK && u16::from_be_bytes([l0, l1]) >= level.number()
+        u32::from_be_bytes([m0, m1, m2, m3]) == MARK
+            && u16::from_be_bytes([l0, l1]) >= level.number()
     }
 }

@@ -39,7 +39,8 @@ pub struct RangeLookup {
 pub struct Lookups {
     /// The revision of the state.
     pub revision: u64,
-    /// What each key is like. A client leaves out the last keys if they do not fit into one message.
+    /// What each key is like. A client leaves out the last keys if they do not fit into one
+    /// message.
     pub keys: Vec<Lookup>,
     /// What each range is like.
     pub ranges: Vec<RangeLookup>,

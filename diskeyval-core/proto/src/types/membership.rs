@@ -1,11 +1,11 @@
 //! Membership: voters and learners, each with the incarnation that is admitted under its id.
 //!
-//! A voter is a node id *and* an incarnation. Its slot is called a seat. An empty seat counts in the size of
-//! the majority, but no vote or acknowledgement counts for it. Each node counts by its own configuration.
-//! Before the bootstrap there are no seats, only the ids of the initial members.
+//! A voter is a node id *and* an incarnation. Its slot is called a seat. An empty seat counts in
+//! the size of the majority, but no vote or acknowledgement counts for it. Each node counts by its
+//! own configuration. Before the bootstrap there are no seats, only the ids of the initial members.
 //!
-//! While the voters change, there are two sets, the old and the new ones (joint consensus): elections,
-//! commits and reads need a majority of each. Learners receive all data and do not vote.
+//! While the voters change, there are two sets, the old and the new ones (joint consensus):
+//! elections, commits and reads need a majority of each. Learners receive all data and do not vote.
 
 mod change;
 
@@ -57,12 +57,13 @@ impl Membership {
         Membership { seats, outgoing: Vec::new(), learners: Vec::new() }
     }
 
-    /// Returns `true` if the lists are sorted and within their limits, no voter is also a learner, and a voter in both
-    /// sets has the same incarnation in each.
+    /// Returns `true` if the lists are sorted and within their limits, no voter is also a learner,
+    /// and a voter in both sets has the same incarnation in each.
     pub(crate) fn is_valid(&self) -> bool {
         let is_sorted = |seats: &[Seat]| seats.windows(2).all(|pair| pair[0].id < pair[1].id);
         let is_learner = |seat: &Seat| self.learners.iter().any(|learner| learner.id == seat.id);
-        let has_same_incarnation = |old: &Seat| self.seat(&old.id).is_none_or(|new| new.bound == old.bound);
+        let has_same_incarnation =
+            |old: &Seat| self.seat(&old.id).is_none_or(|new| new.bound == old.bound);
         [&self.seats, &self.outgoing, &self.learners].into_iter().all(|seats| is_sorted(seats))
             && (1..=MAX_MEMBERS).contains(&self.seats.len())
             && self.outgoing.len() <= MAX_MEMBERS
@@ -106,8 +107,9 @@ impl Membership {
         self.member(id).is_some_and(|seat| seat.bound == Some(incarnation))
     }
 
-    /// Returns `true` if this incarnation, which was admitted before, was replaced: its seat belongs to
-    /// another one, or was emptied for one. The seat of a learner is also empty before its first admission.
+    /// Returns `true` if this incarnation, which was admitted before, was replaced: its seat
+    /// belongs to another one, or was emptied for one. The seat of a learner is also empty before
+    /// its first admission.
     pub(crate) fn has_replaced(&self, id: &NodeId, incarnation: Incarnation) -> bool {
         let is_new_learner = |seat: &Seat| seat.bound.is_none() && self.learner(id).is_some();
         self.member(id).is_some_and(|seat| seat.bound != Some(incarnation) && !is_new_learner(seat))
@@ -171,12 +173,14 @@ impl<'c> VoterSet<'c> {
     pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
         match self {
             VoterSet::Names(names) => names.contains(id),
-            VoterSet::Seats(seats) => seats.iter().find(|seat| seat.id == *id).is_some_and(|seat| {
-                let counts = seat.bound == Some(incarnation);
-                mutate!(counts, AnotherLifeCounts => seat.bound.is_some());
-                mutate!(counts, EmptySeatCounts => counts || seat.bound.is_none());
-                counts
-            }),
+            VoterSet::Seats(seats) => {
+                seats.iter().find(|seat| seat.id == *id).is_some_and(|seat| {
+                    let counts = seat.bound == Some(incarnation);
+                    mutate!(counts, AnotherLifeCounts => seat.bound.is_some());
+                    mutate!(counts, EmptySeatCounts => counts || seat.bound.is_none());
+                    counts
+                })
+            }
         }
     }
 }
@@ -189,7 +193,10 @@ impl<'c> Configuration<'c> {
             Configuration::Seats(_, members) => {
                 let is_joint = members.is_joint();
                 mutate!(is_joint, JointAsksOneHalf => false);
-                (VoterSet::Seats(&members.seats), is_joint.then_some(VoterSet::Seats(&members.outgoing)))
+                (
+                    VoterSet::Seats(&members.seats),
+                    is_joint.then_some(VoterSet::Seats(&members.outgoing)),
+                )
             }
         };
         core::iter::once(first).chain(second)
@@ -210,10 +217,12 @@ impl<'c> Configuration<'c> {
         self.is_majority_with(0, is_among)
     }
 
-    /// Returns `true` if the given voters, with `extra` more in each set, are a majority of every set. Only mutants add voters.
+    /// Returns `true` if the given voters, with `extra` more in each set, are a majority of every
+    /// set. Only mutants add voters.
     pub(crate) fn is_majority_with(self, extra: usize, is_among: impl Fn(&NodeId) -> bool) -> bool {
-        let has_majority =
-            |set: VoterSet<'_>| set.names().filter(|id| is_among(id)).count() + extra >= set.quorum();
+        let has_majority = |set: VoterSet<'_>| {
+            set.names().filter(|id| is_among(id)).count() + extra >= set.quorum()
+        };
         self.voter_sets().all(has_majority)
     }
 

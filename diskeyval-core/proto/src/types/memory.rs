@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The memory that the process of a node uses, with the program that embeds the node. Adapters measure it on Linux.
+/// The memory that the process of a node uses, with the program that embeds the node. Adapters
+/// measure it on Linux.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]

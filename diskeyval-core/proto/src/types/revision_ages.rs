@@ -1,4 +1,5 @@
-//! Tells how long ago a node applied a revision. Log entries have no time of day, so each node takes samples by its own clock.
+//! Tells how long ago a node applied a revision. Log entries have no time of day, so each node
+//! takes samples by its own clock.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -46,9 +47,9 @@ impl RevisionAges {
     /// Returns `true` if it is time for a sample.
     #[inline]
     pub(crate) fn is_due(&self, applied: Index, now: Instant) -> bool {
-        self.samples
-            .last()
-            .is_none_or(|(index, at)| Instant::from_nanos(*at) + INTERVAL <= now && *index < applied)
+        self.samples.last().is_none_or(|(index, at)| {
+            Instant::from_nanos(*at) + INTERVAL <= now && *index < applied
+        })
     }
 
     /// Notes how far the log is applied.
@@ -71,19 +72,22 @@ impl RevisionAges {
     /// Returns the age of a revision.
     pub(crate) fn of(&self, revision: u64) -> Age {
         let place = self.samples.partition_point(|(index, _)| index.0 < revision);
-        let age =
-            Duration::from_nanos(self.samples.get(place).map_or(0, |(_, at)| self.now.saturating_sub(*at)));
+        let age = Duration::from_nanos(
+            self.samples.get(place).map_or(0, |(_, at)| self.now.saturating_sub(*at)),
+        );
         if place == 0 { Age::Over(age) } else { Age::About(age) }
     }
 }
 
-/// Drops each sample whose revisions can count as those of a slightly later one. The first sample stays.
+/// Drops each sample whose revisions can count as those of a slightly later one. The first sample
+/// stays.
 fn thinned(samples: &[(Index, u64)], now: u64) -> Vec<(Index, u64)> {
     let mut kept: Vec<(Index, u64)> = Vec::new();
     for (place, &sample) in samples.iter().enumerate() {
-        let is_needless = kept.last().zip(samples.get(place + 1)).is_some_and(|((_, before), (_, next))| {
-            next - before <= now.saturating_sub(*next) / u64::from(PRECISION)
-        });
+        let is_needless =
+            kept.last().zip(samples.get(place + 1)).is_some_and(|((_, before), (_, next))| {
+                next - before <= now.saturating_sub(*next) / u64::from(PRECISION)
+            });
         if !is_needless {
             kept.push(sample);
         }
@@ -105,7 +109,9 @@ mod shared {
         serializer.collect_seq(samples)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Arc<[(Index, u64)]>, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Arc<[(Index, u64)]>, D::Error> {
         bounded::<MAX_SAMPLES, _, _>(from).map(Arc::from)
     }
 }
@@ -124,8 +130,13 @@ mod tests {
         let ages = ages.as_of(second(50_000));
         for revision in (101..=50_000).step_by(7) {
             let exact = Duration::from_secs(50_000 - revision);
-            let Age::About(age) = ages.of(revision) else { panic!("{revision} is after the first sample") };
-            assert!(age <= exact && exact - age <= exact / PRECISION, "{revision}: {age:?} for {exact:?}");
+            let Age::About(age) = ages.of(revision) else {
+                panic!("{revision} is after the first sample")
+            };
+            assert!(
+                age <= exact && exact - age <= exact / PRECISION,
+                "{revision}: {age:?} for {exact:?}"
+            );
         }
         assert_eq!(ages.of(3), Age::Over(Duration::from_secs(49_900)));
         assert_eq!(ages.of(50_001), Age::About(Duration::ZERO));

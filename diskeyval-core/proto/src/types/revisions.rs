@@ -1,24 +1,28 @@
-//! Where the revisions of a recovered or restored cluster begin: above all that any former cluster has used.
+//! Where the revisions of a recovered or restored cluster begin: above all that any former cluster
+//! has used.
 //!
-//! No revision exceeds a ceiling that rises with the date, faster than a cluster can write. A restore knows nothing of the time after its
-//! backup, so it begins at the ceiling. So does each recovery after that. Until then a recovery only leaps, which keeps the
-//! numbers short.
+//! No revision exceeds a ceiling that rises with the date, faster than a cluster can write. A
+//! restore knows nothing of the time after its backup, so it begins at the ceiling. So does each
+//! recovery after that. Until then a recovery only leaps, which keeps the numbers short.
 
 use core::time::Duration;
 
-/// No cluster commits this many entries while one of its nodes is disconnected, or after the readable part of that node's log.
+/// No cluster commits this many entries while one of its nodes is disconnected, or after the
+/// readable part of that node's log.
 const LEAP: u64 = 1 << 40;
 
 /// No cluster writes a million entries a second for long.
 const PER_SECOND: u128 = 1 << 20;
 
-/// The ceiling in 1970. In the first releases, each recovery and restore added a leap to the date, and this clears 63 of them. The ceiling
-/// stays below 2^53 until the year 2240.
+/// The ceiling in 1970. In the first releases, each recovery and restore added a leap to the date,
+/// and this clears 63 of them. The ceiling stays below 2^53 until the year 2240.
 const BASE: u64 = 1 << 46;
 
 /// Returns the revision that no cluster has reached at this time since 1970.
 pub fn revision_ceiling(date: Duration) -> u64 {
-    u64::try_from(date.as_micros() * PER_SECOND / 1_000_000).unwrap_or(u64::MAX).saturating_add(BASE)
+    u64::try_from(date.as_micros() * PER_SECOND / 1_000_000)
+        .unwrap_or(u64::MAX)
+        .saturating_add(BASE)
 }
 
 /// How a new cluster comes about, and the date if it is known.
@@ -29,7 +33,8 @@ pub(crate) enum Succession {
 }
 
 impl Succession {
-    /// Returns the first revision, given the last one that is known. If a clock is or was wrong, only the leap is left.
+    /// Returns the first revision, given the last one that is known. If a clock is or was wrong,
+    /// only the leap is left.
     pub(crate) fn first_revision(self, last: u64) -> Option<u64> {
         let (Succession::Recovery(date) | Succession::Restore(date)) = self;
         let leap = last.checked_add(LEAP)?;
@@ -41,7 +46,8 @@ impl Succession {
     }
 }
 
-/// Returns `true` if another cluster at the revision `other` was recovered or restored later than the cluster at `own` began.
+/// Returns `true` if another cluster at the revision `other` was recovered or restored later than
+/// the cluster at `own` began.
 pub(crate) fn is_successor(other: u64, own: u64) -> bool {
     other / LEAP > own / LEAP || own >= BASE && other > own
 }
@@ -57,8 +63,8 @@ mod tests {
     const TODAY: Duration = Duration::from_secs(1_800_000_000);
 
     proptest! {
-        /// Each cluster runs for some milliseconds. Then it is recovered from a survivor that lags, or any backup is restored. The
-        /// first steps are those of the first releases.
+        /// Each cluster runs for some milliseconds. Then it is recovered from a survivor that lags,
+        /// or any backup is restored. The first steps are those of the first releases.
         #[test]
         fn revisions_rise_through_any_sequence(
             released in 0..30_usize,
@@ -90,7 +96,9 @@ mod tests {
     fn a_plain_recovery_keeps_revisions_short_and_a_wrong_clock_leaves_the_leap() {
         assert_eq!(Succession::Recovery(Some(TODAY)).first_revision(7), Some(LEAP + 7));
         let (restored, early) = (revision_ceiling(TODAY), Some(Duration::ZERO));
-        for next in [Succession::Recovery(early), Succession::Restore(early), Succession::Restore(None)] {
+        for next in
+            [Succession::Recovery(early), Succession::Restore(early), Succession::Restore(None)]
+        {
             assert_eq!(next.first_revision(restored), Some(restored + LEAP));
         }
     }

@@ -1,7 +1,7 @@
 //! What replicas tell each other for the sake of people. No decision depends on it.
 //!
-//! A host name travels beside the id and not in it, because a directory keeps its id when it moves to another
-//! host.
+//! A host name travels beside the id and not in it, because a directory keeps its id when it moves
+//! to another host.
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
@@ -113,9 +113,11 @@ impl Hosts {
         self.0.get(id).map(String::as_str)
     }
 
-    /// Writes `ID on HOST` where a text first names a replica. Addresses, paths, and commands in backticks stay as they are.
+    /// Writes `ID on HOST` where a text first names a replica. Addresses, paths, and commands in
+    /// backticks stay as they are.
     ///
-    /// An id such as `a` or `1` may also be a word or a number of the text, so its host follows the text.
+    /// An id such as `a` or `1` may also be a word or a number of the text, so its host follows the
+    /// text.
     pub fn add_to(&self, text: &str) -> String {
         let ends_word = |char: char| !char.is_ascii_alphanumeric() && !"_-.:/".contains(char);
         let (mut written, mut named, mut is_quoted) = (String::new(), Vec::new(), false);
@@ -144,7 +146,8 @@ impl Hosts {
 
 /// Returns `true` if an id has only letters, or none.
 fn is_word_or_number(id: &str) -> bool {
-    id.bytes().all(|byte| byte.is_ascii_alphabetic()) || !id.bytes().any(|byte| byte.is_ascii_alphabetic())
+    id.bytes().all(|byte| byte.is_ascii_alphabetic())
+        || !id.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
 #[cfg(test)]
@@ -158,7 +161,10 @@ mod tests {
     #[test]
     fn a_host_is_named_once_and_never_within_a_command_or_another_word() {
         let hosts = hosts(["n-1", "n.2"]);
-        assert_eq!(hosts.add_to("`remove n-1`: n-10, n-1. n-1"), "`remove n-1`: n-10, n-1 on web. n-1");
+        assert_eq!(
+            hosts.add_to("`remove n-1`: n-10, n-1. n-1"),
+            "`remove n-1`: n-10, n-1 on web. n-1"
+        );
         assert_eq!(
             hosts.add_to("`a n-1 b` (n-1: refused; n.2)"),
             "`a n-1 b` (n-1 on web: refused; n.2 on db)"

@@ -10,8 +10,9 @@ use serde::Serialize;
 use crate::types::{ClusterId, Incarnation, Index, NodeId, Term};
 
 /// Problem of a node that has lost acknowledged log entries.
-pub(crate) const PUT_BACK: &str = "its directory was restored from an older copy, or has lost writes, so it does not count in this term: \
-    stop it, move its directory away, and start it again with an empty one";
+pub(crate) const PUT_BACK: &str = "its directory was restored from an older copy, or has lost \
+                                   writes, so it does not count in this term: stop it, move its \
+                                   directory away, and start it again with an empty one";
 
 /// State of a node at one moment, with what it knows of the other members.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
@@ -44,8 +45,8 @@ pub struct Status {
     pub last_applied: Index,
     /// Number of keys.
     pub keys: usize,
-    /// `true` until this process has applied what it had stored, or has got its first copy of the keys. Local reads may miss any key
-    /// meanwhile. `false` at a remote client.
+    /// `true` until this process has applied what it had stored, or has got its first copy of the
+    /// keys. Local reads may miss any key meanwhile. `false` at a remote client.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub keys_incomplete: bool,
     /// Bytes of the keys and values, as they count for the quota.
@@ -57,36 +58,42 @@ pub struct Status {
     /// Memory that the process really takes, if the adapter measures it. `None` at a remote client.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory: Option<super::MemoryUsage>,
-    /// Index of the last entry that was deleted from the log, because a snapshot contains it. 0 if there is
-    /// none.
+    /// Index of the last entry that was deleted from the log, because a snapshot contains it. 0 if
+    /// there is none.
     pub released_index: Index,
-    /// Size of the remaining log entries in bytes. A durable node may have most of them only on its disk.
+    /// Size of the remaining log entries in bytes. A durable node may have most of them only on its
+    /// disk.
     pub log_bytes: usize,
-    /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was fitted to the memory.
+    /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was
+    /// fitted to the memory.
     pub log_limit: usize,
-    /// Level of the log: 1, 2 once it has a batch, or 3 once it has a patch or a `WATCH` of a Redis client. Versions that do not
-    /// know the level cannot take part.
+    /// Level of the log: 1, 2 once it has a batch, or 3 once it has a patch or a `WATCH` of a Redis
+    /// client. Versions that do not know the level cannot take part.
     pub level: u16,
-    /// 128-bit hash of the whole replicated state at `last_applied`. Equal on all members at the same index.
+    /// 128-bit hash of the whole replicated state at `last_applied`. Equal on all members at the
+    /// same index.
     #[serde(serialize_with = "as_hex")]
     pub state_hash: u128,
     /// Members as this node knows them, with itself.
     pub members: Vec<MemberStatus>,
-    /// The replicas that serve through a member. Each has only its id, address, version, zone, host name and secrets.
+    /// The replicas that serve through a member. Each has only its id, address, version, zone, host
+    /// name and secrets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub observers: Vec<MemberStatus>,
-    /// A problem of this machine, and what to do about it: the disk has no room for the node to start, is too small for the data or
-    /// too slow for the election timeout, memory is short, a file cannot be used, or other members cannot connect to its listen
-    /// address.
+    /// A problem of this machine, and what to do about it: the disk has no room for the node to
+    /// start, is too small for the data or too slow for the election timeout, memory is short, a
+    /// file cannot be used, or other members cannot connect to its listen address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trouble: Option<String>,
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificates: Option<Certificates>,
-    /// Expiry dates of the own certificate of the Redis port, and of the CA certificates for its clients. Filled in by the adapter.
+    /// Expiry dates of the own certificate of the Redis port, and of the CA certificates for its
+    /// clients. Filled in by the adapter.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub redis_certificates: Vec<CertificateStatus>,
-    /// Expiry dates of the certificates of the connected remote clients: the earliest one for each name. Filled in by the adapter.
+    /// Expiry dates of the certificates of the connected remote clients: the earliest one for each
+    /// name. Filled in by the adapter.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub client_certificates: Vec<CertificateStatus>,
     /// What a node with discovery has found and decided.
@@ -120,7 +127,8 @@ pub struct DiscoveryStatus {
     pub obstacles: Vec<String>,
     /// The number of voters that the cluster shall have.
     pub voters: usize,
-    /// Where another cluster answers among the replicas, and what to do. This is one of the `obstacles`.
+    /// Where another cluster answers among the replicas, and what to do. This is one of the
+    /// `obstacles`.
     #[serde(rename = "otherCluster", skip_serializing_if = "Option::is_none")]
     pub other_cluster: Option<String>,
 }
@@ -132,10 +140,14 @@ fn is_zero(bytes: &usize) -> bool {
 impl Status {
     /// Returns the members, and then the observers.
     pub(crate) fn replicas(&self) -> impl Iterator<Item = &MemberStatus> {
-        self.members.iter().filter(|member| member.part != MemberRole::Stranger).chain(&self.observers)
+        self.members
+            .iter()
+            .filter(|member| member.part != MemberRole::Stranger)
+            .chain(&self.observers)
     }
 
-    /// Puts a problem of the machine before the present one. That of a slow disk is a kind of its own, which `latencies` keeps.
+    /// Puts a problem of the machine before the present one. That of a slow disk is a kind of its
+    /// own, which `latencies` keeps.
     pub(crate) fn add_trouble(&mut self, trouble: &str) {
         let of_disk = self.latencies.slow.trouble();
         self.trouble = Some(match self.trouble.take() {
@@ -144,7 +156,8 @@ impl Status {
         });
     }
 
-    /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that this node knows.
+    /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that
+    /// this node knows.
     pub fn quota(&self) -> Option<(usize, &NodeId)> {
         let members = self.members.iter().filter(|member| member.part != MemberRole::Stranger);
         members.filter_map(|member| Some((member.quota_bytes?, &member.node_id))).min()
@@ -157,7 +170,8 @@ impl Status {
 pub struct Certificates {
     /// Certificate of this node.
     pub own: CertificateStatus,
-    /// Trusted CA certificates. One that has expired is listed only if the certificate of this node needs it.
+    /// Trusted CA certificates. One that has expired is listed only if the certificate of this node
+    /// needs it.
     pub ca: Vec<CertificateStatus>,
     /// Certificates of the connected peers.
     pub peers: Vec<CertificateStatus>,
@@ -187,20 +201,21 @@ pub enum Standing {
     /// The node is reading its files.
     #[doc(alias = "Starting")]
     Opening,
-    /// A file is corrupted: the node does not vote, replicate or serve. The text names the file and the
-    /// position.
+    /// A file is corrupted: the node does not vote, replicate or serve. The text names the file and
+    /// the position.
     #[doc(alias = "corruption")]
     Damaged(String),
     /// The cluster is not bootstrapped yet. The text says what the node waits for.
     #[doc(alias = "bootstrap")]
     Founding(String),
-    /// The cluster exists, and this node is not admitted yet: it is new, has lost its data or has not caught
-    /// up. The text says what to do.
+    /// The cluster exists, and this node is not admitted yet: it is new, has lost its data or has
+    /// not caught up. The text says what to do.
     #[doc(alias = "not admitted")]
     Waiting(String),
     /// The node was removed from the cluster. The text says what to do.
     Removed(String),
-    /// The node is an admitted voter. After a restart, it has applied its admission, or stands for election.
+    /// The node is an admitted voter. After a restart, it has applied its admission, or stands for
+    /// election.
     #[doc(alias = "admitted")]
     Member,
     /// The node is an admitted learner: it serves reads and writes, and does not vote.
@@ -209,7 +224,8 @@ pub enum Standing {
     Stopping,
     /// The node has halted because of a fault. The text names it.
     Halted(String),
-    /// The cluster has no place for this replica. It serves through a member, which sends it the committed entries.
+    /// The cluster has no place for this replica. It serves through a member, which sends it the
+    /// committed entries.
     Observer,
 }
 
@@ -245,12 +261,12 @@ impl fmt::Display for RaftRole {
 pub enum MemberRole {
     /// Votes and counts for the majority.
     Voter,
-    /// New voter during a membership change (joint consensus). It votes, and counts for the majority of the
-    /// new voters.
+    /// New voter during a membership change (joint consensus). It votes, and counts for the
+    /// majority of the new voters.
     #[serde(rename = "coming")]
     Incoming,
-    /// Old voter that a membership change removes (joint consensus). It votes, and counts for the majority of
-    /// the old voters.
+    /// Old voter that a membership change removes (joint consensus). It votes, and counts for the
+    /// majority of the old voters.
     #[serde(rename = "going")]
     Outgoing,
     /// Receives all data and does not vote.
@@ -288,8 +304,8 @@ pub struct MemberStatus {
     pub node_id: NodeId,
     /// Its role in the membership.
     pub part: MemberRole,
-    /// Address of the member in the membership, or else the address at which this node dials it. Empty if
-    /// this node knows none and waits for a connection from the member.
+    /// Address of the member in the membership, or else the address at which this node dials it.
+    /// Empty if this node knows none and waits for a connection from the member.
     pub address: String,
     /// Incarnation that is admitted under this id, or `None` if none is.
     #[doc(alias = "admitted")]
@@ -298,8 +314,8 @@ pub struct MemberStatus {
     /// `true` if this node is connected to the member. Always `true` for the node itself.
     #[doc(alias = "connected")]
     pub linked: bool,
-    /// Problem with the member: the last connection error, or the reason why it does not count although it is
-    /// connected. `None` if there is none.
+    /// Problem with the member: the last connection error, or the reason why it does not count
+    /// although it is connected. `None` if there is none.
     pub trouble: Option<String>,
     /// `true` if its disk is full, as far as this node knows.
     pub disk_full: bool,
@@ -314,18 +330,24 @@ pub struct MemberStatus {
     #[doc(alias = "last_contact")]
     #[serde(rename = "heardMs", serialize_with = "as_millis")]
     pub heard: Option<Duration>,
-    /// The last round trip to it, with the time in queues; in JSON as microseconds. A member measures that every few seconds, while it
-    /// is connected. `None` at a remote client.
+    /// The last round trip to it, with the time in queues; in JSON as microseconds. A member
+    /// measures that every few seconds, while it is connected. `None` at a remote client.
     #[doc(alias = "rtt")]
-    #[serde(rename = "roundTripUs", serialize_with = "as_micros", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        rename = "roundTripUs",
+        serialize_with = "as_micros",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub round_trip: Option<Duration>,
     /// Version of its program, such as `0.2.0`, while it is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Number of committed entries that it lacks; 0 if it keeps up. Followers learn that from the leader, within a second.
+    /// Number of committed entries that it lacks; 0 if it keeps up. Followers learn that from the
+    /// leader, within a second.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lag: Option<u64>,
-    /// Bytes that it has received of a snapshot that is on its way. Only on the leader, and on that member.
+    /// Bytes that it has received of a snapshot that is on its way. Only on the leader, and on that
+    /// member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot_bytes: Option<u64>,
     /// Its [zone](crate::Discovery::zone), if it has told this node one.
@@ -337,12 +359,16 @@ pub struct MemberStatus {
     /// Its [machine](crate::Discovery::machine), if it has told this node one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
-    /// The fingerprints of the [secrets](crate::Secret) that it trusts, if it has told them. The first one issues its certificate.
+    /// The fingerprints of the [secrets](crate::Secret) that it trusts, if it has told them. The
+    /// first one issues its certificate.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub secrets: Vec<String>,
 }
 
-fn as_text<S: serde::Serializer>(value: &impl fmt::Display, serializer: S) -> Result<S::Ok, S::Error> {
+fn as_text<S: serde::Serializer>(
+    value: &impl fmt::Display,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_str(value)
 }
 
@@ -360,14 +386,20 @@ fn as_hex<S: serde::Serializer>(value: &u128, serializer: S) -> Result<S::Ok, S:
     serializer.collect_str(&format_args!("{value:032x}"))
 }
 
-fn as_millis<S: serde::Serializer>(value: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {
+fn as_millis<S: serde::Serializer>(
+    value: &Option<Duration>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     match value {
         Some(span) => serializer.serialize_u64(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)),
         None => serializer.serialize_none(),
     }
 }
 
-fn as_micros<S: serde::Serializer>(value: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {
+fn as_micros<S: serde::Serializer>(
+    value: &Option<Duration>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     value.map(|span| u64::try_from(span.as_micros()).unwrap_or(u64::MAX)).serialize(serializer)
 }
 
@@ -378,7 +410,8 @@ impl core::hash::Hash for Metrics {
 
 macro_rules! metrics {
     ($($(#[doc = $doc:literal])* $name:ident,)*) => {
-        /// Counters of a node since its start. The first seventeen have the names of the npm package.
+        /// Counters of a node since its start. The first seventeen have the names of the npm
+        /// package.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
         #[serde(rename_all = "camelCase")]
         #[non_exhaustive]
@@ -411,18 +444,21 @@ metrics! {
     request_vote_failed,
     /// Append messages and heartbeats sent.
     append_entries_sent,
-    /// Appends refused because the log of the follower did not match, and heartbeats not sent because it was
-    /// not connected.
+    /// Appends refused because the log of the follower did not match, and heartbeats not sent
+    /// because it was not connected.
     append_entries_failed,
     /// Appends repeated from an earlier index because the log of the follower did not match.
     append_entries_retries,
-    /// Writes that were requested at this node, including those of Redis clients and renewals of leases.
+    /// Writes that were requested at this node, including those of Redis clients and renewals of
+    /// leases.
     proposals_received,
-    /// Writes that ended without an answer: at their time limit, or because the node stopped or halted.
+    /// Writes that ended without an answer: at their time limit, or because the node stopped or
+    /// halted.
     proposal_timeouts,
     /// Writes that were committed and answered.
     proposals_committed,
-    /// Linearizable and lease reads that were requested at this node, including those of Redis clients, probes and commands.
+    /// Linearizable and lease reads that were requested at this node, including those of Redis
+    /// clients, probes and commands.
     read_barriers_requested,
     /// Linearizable and lease reads that ended without a result.
     read_barriers_failed,
@@ -466,20 +502,23 @@ metrics! {
     links_crowded,
     /// Connections closed because no complete hello or frame, nor 16 KiB of one, arrived in time.
     links_silent,
-    /// Connections closed because the peer did not read the queued data in time, or more than `sendBuffer`
-    /// was queued.
+    /// Connections closed because the peer did not read the queued data in time, or more than
+    /// `sendBuffer` was queued.
     links_not_reading,
     // Drivers count this and the next five. The engine adds the remote clients that it refuses.
     /// Inbound connections accepted.
     connections_accepted,
-    /// Inbound connections refused for lack of room: `maxConnections`, `maxClients`, open files, or a full Redis port.
+    /// Inbound connections refused for lack of room: `maxConnections`, `maxClients`, open files, or
+    /// a full Redis port.
     connections_turned_away,
-    /// Inbound connections closed during the TLS handshake to make room for newer ones (`maxStrangers`).
+    /// Inbound connections closed during the TLS handshake to make room for newer ones
+    /// (`maxStrangers`).
     handshakes_cut,
     /// Inbound connections closed because the TLS handshake took too long.
     handshakes_late,
-    /// Inbound connections refused in the TLS handshake or right after it: an invalid certificate, no TLS, or a client without
-    /// access. Includes the Redis port, but no connection that ends before its TLS hello.
+    /// Inbound connections refused in the TLS handshake or right after it: an invalid certificate,
+    /// no TLS, or a client without access. Includes the Redis port, but no connection that ends
+    /// before its TLS hello.
     handshakes_refused,
     /// Event readers and callbacks refused because of `maxWatchers`.
     watchers_refused,

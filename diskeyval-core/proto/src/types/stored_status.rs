@@ -1,5 +1,6 @@
-//! The binary form of a status, for flight recordings and remote clients. `Status` itself serializes for people, and cannot be read
-//! back. These types are part of both formats, so later fields are skipped here.
+//! The binary form of a status, for flight recordings and remote clients. `Status` itself
+//! serializes for people, and cannot be read back. These types are part of both formats, so later
+//! fields are skipped here.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -9,8 +10,8 @@ use core::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{
-    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies, MemberRole,
-    MemberStatus, NodeId, RaftRole, RevisionAges, SlowDisks, Standing, Status, Term,
+    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies,
+    MemberRole, MemberStatus, NodeId, RaftRole, RevisionAges, SlowDisks, Standing, Status, Term,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -142,7 +143,10 @@ struct StoredMember {
 #[derive(Serialize, Deserialize)]
 struct Listed(#[serde(with = "StoredMember")] MemberStatus);
 
-fn write_members<S: Serializer>(members: &[MemberStatus], serializer: S) -> Result<S::Ok, S::Error> {
+fn write_members<S: Serializer>(
+    members: &[MemberStatus],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(members.iter().cloned().map(Listed))
 }
 
@@ -189,7 +193,8 @@ impl StatusSupplement {
     }
 }
 
-/// What a client needs beyond [`StatusSupplement`] to show hosts, secrets and holders as its node does.
+/// What a client needs beyond [`StatusSupplement`] to show hosts, secrets and holders as its node
+/// does.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ReplicaDetails {
     /// The host name and the secrets, in the order of the members.
@@ -202,7 +207,11 @@ pub(crate) struct ReplicaDetails {
 impl ReplicaDetails {
     pub(crate) fn of(status: &Status) -> ReplicaDetails {
         ReplicaDetails {
-            members: status.members.iter().map(|one| (one.host_name.clone(), one.secrets.clone())).collect(),
+            members: status
+                .members
+                .iter()
+                .map(|one| (one.host_name.clone(), one.secrets.clone()))
+                .collect(),
             observers: status
                 .observers
                 .iter()
@@ -219,7 +228,8 @@ impl ReplicaDetails {
             .iter_mut()
             .zip(self.members)
             .for_each(|(member, told)| (member.host_name, member.secrets) = told);
-        status.observers = self.observers.into_iter().map(|(id, told)| told.into_observer(id)).collect();
+        status.observers =
+            self.observers.into_iter().map(|(id, told)| told.into_observer(id)).collect();
         (status.activity.are_secrets_settled, status.activity.handovers) =
             (self.are_secrets_settled, self.handovers);
         status

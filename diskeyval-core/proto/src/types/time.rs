@@ -6,9 +6,9 @@ use core::time::Duration;
 
 /// Reading of the driver's clock, in nanoseconds since a zero that the driver chooses.
 ///
-/// Use a monotonic clock that also counts the time in which the machine is suspended (`CLOCK_BOOTTIME` on
-/// Linux). The engine uses the highest reading so far, so time stands still for it while the clock is set
-/// back.
+/// Use a monotonic clock that also counts the time in which the machine is suspended
+/// (`CLOCK_BOOTTIME` on Linux). The engine uses the highest reading so far, so time stands still
+/// for it while the clock is set back.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Instant(u64);
 
@@ -31,7 +31,8 @@ impl Instant {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 
-    /// Returns a time less than `slack` earlier that other timers share: a multiple of the largest power of two of milliseconds that fits.
+    /// Returns a time less than `slack` earlier that other timers share: a multiple of the largest
+    /// power of two of milliseconds that fits.
     pub(crate) fn coalesced(self, slack: Duration) -> Instant {
         let step = slack.as_millis().checked_ilog2().map_or(1, |power| 1_000_000 << power.min(32));
         Instant(self.0 - self.0 % step)
@@ -102,7 +103,8 @@ pub enum Timer {
     Election,
     /// Sends the heartbeats of a leader.
     Heartbeat,
-    /// Tells the followers what is committed, if no entries follow that would tell them, or sends entries that were held.
+    /// Tells the followers what is committed, if no entries follow that would tell them, or sends
+    /// entries that were held.
     Commit,
     /// Checks whether a majority still answers this leader.
     CheckQuorum,

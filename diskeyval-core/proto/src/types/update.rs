@@ -27,8 +27,9 @@ pub struct Update {
     pub(crate) previous_end: PreviousEnd,
 }
 
-/// When the previous value of an update would have expired, in seconds of the cluster's clock. Only the node that has applied an
-/// update knows that, so comparisons ignore it. It fits into the padding of an update.
+/// When the previous value of an update would have expired, in seconds of the cluster's clock. Only
+/// the node that has applied an update knows that, so comparisons ignore it. It fits into the
+/// padding of an update.
 #[derive(Clone, Copy, Debug, Eq)]
 pub(crate) struct PreviousEnd(u32);
 
@@ -109,8 +110,9 @@ pub enum Cause {
 
 /// A position in the updates of a cluster: after a certain revision.
 ///
-/// Programs can store it as text and continue a watch there later, at any node. It names the cluster, because revisions of a
-/// new cluster start again: a position of another cluster is a gap, not silence.
+/// Programs can store it as text and continue a watch there later, at any node. It names the
+/// cluster, because revisions of a new cluster start again: a position of another cluster is a gap,
+/// not silence.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -190,7 +192,11 @@ impl FromStr for Position {
             Some((cluster, revision))
                 if cluster.len() == 32 && cluster.bytes().all(|byte| byte.is_ascii_hexdigit()) =>
             {
-                u128::from_str_radix(cluster, 16).ok().map(ClusterId).map(Some).zip(digits(revision))
+                u128::from_str_radix(cluster, 16)
+                    .ok()
+                    .map(ClusterId)
+                    .map(Some)
+                    .zip(digits(revision))
             }
             Some(_) => None,
             None => Some(None).zip(digits(given)),

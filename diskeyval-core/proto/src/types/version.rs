@@ -7,7 +7,8 @@ use core::fmt;
 pub(crate) struct ProgramVersion(pub(crate) [u16; 3]);
 
 impl ProgramVersion {
-    /// The version of simulated nodes. The digest of a run covers every message, and must not change with each release.
+    /// The version of simulated nodes. The digest of a run covers every message, and must not
+    /// change with each release.
     pub(crate) const SIMULATED: ProgramVersion = ProgramVersion([0; 3]);
 
     /// Parses a text like `0.2.0`.

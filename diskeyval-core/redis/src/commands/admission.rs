@@ -1,5 +1,5 @@
-//! The checks that every command passes, whichever path it takes afterwards: rights, reserved keys and
-//! limits.
+//! The checks that every command passes, whichever path it takes afterwards: rights, reserved keys
+//! and limits.
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -14,7 +14,8 @@ use crate::transaction::{Keyspace, Limits, RESERVED};
 
 pub(crate) const NO_CHANNEL: &str =
     "NOPERM this user has no permissions to access one of the channels used as arguments";
-const NO_KEY: &str = "NOPERM this user has no permissions to access one of the keys used as arguments";
+const NO_KEY: &str =
+    "NOPERM this user has no permissions to access one of the keys used as arguments";
 
 /// The client for which a command is carried out.
 #[derive(Clone, Debug, Default)]
@@ -28,9 +29,14 @@ fn not_allowed(command: &str) -> Failure {
 }
 
 impl Caller {
-    /// Checks that the user may send a request, that it names no reserved key, and that what it writes is
-    /// within the limits.
-    pub(crate) fn admit(&self, command: &Command, words: &[Bytes], limits: Limits) -> Result<(), Failure> {
+    /// Checks that the user may send a request, that it names no reserved key, and that what it
+    /// writes is within the limits.
+    pub(crate) fn admit(
+        &self,
+        command: &Command,
+        words: &[Bytes],
+        limits: Limits,
+    ) -> Result<(), Failure> {
         let (keyspace, writes) = (&self.keyspace, command.writes());
         if writes && keyspace.user.as_ref().is_some_and(|user| user.only_reads()) {
             return Err(not_allowed(command.name));
@@ -40,7 +46,11 @@ impl Caller {
             if key.starts_with(RESERVED.as_bytes()) {
                 return Err(format!("ERR keys that begin with {RESERVED} are reserved").into());
             }
-            if !if command.writes_key(place) { keyspace.may_write(key) } else { keyspace.may_read(key) } {
+            if !if command.writes_key(place) {
+                keyspace.may_write(key)
+            } else {
+                keyspace.may_read(key)
+            } {
                 return Err(NO_KEY.into());
             }
             if writes {

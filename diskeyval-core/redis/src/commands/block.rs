@@ -64,7 +64,9 @@ impl Block<Bytes> {
         let (mut first, mut start) = (0, 0);
         self.command_ends.iter().map(move |last| {
             let ends = &self.word_ends[core::mem::replace(&mut first, *last)..*last];
-            ends.iter().map(|end| self.bytes.slice(core::mem::replace(&mut start, *end)..*end)).collect()
+            ends.iter()
+                .map(|end| self.bytes.slice(core::mem::replace(&mut start, *end)..*end))
+                .collect()
         })
     }
 

@@ -1,5 +1,5 @@
-//! A map of limited size that all clients share. When it is full, the client with the most entries loses its
-//! oldest.
+//! A map of limited size that all clients share. When it is full, the client with the most entries
+//! loses its oldest.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,7 +10,8 @@ const MAX_BYTES: usize = 16 << 20;
 /// The memory of an entry besides its content.
 const OVERHEAD: usize = 256;
 
-/// The owner of the entries of closed connections. A pool may go on with them on another connection.
+/// The owner of the entries of closed connections. A pool may go on with them on another
+/// connection.
 const NOBODY: ClientId = ClientId(u64::MAX);
 
 /// So many of the latest entries of a closed connection are evicted last.
@@ -30,7 +31,12 @@ type Owned<K> = (VecDeque<(K, usize)>, usize);
 
 impl<K, V> Default for Cache<K, V> {
     fn default() -> Self {
-        Cache { entries: BTreeMap::new(), owners: BTreeMap::new(), by_bytes: BTreeSet::new(), bytes: 0 }
+        Cache {
+            entries: BTreeMap::new(),
+            owners: BTreeMap::new(),
+            by_bytes: BTreeSet::new(),
+            bytes: 0,
+        }
     }
 }
 
@@ -98,7 +104,10 @@ mod tests {
         (10..100).for_each(|key| cache.put(ClientId(3), key, (), MAX_BYTES / 20));
         cache.disown(ClientId(3));
         (100..200).for_each(|key| cache.put(ClientId(4), key, (), MAX_BYTES / 200));
-        assert_eq!([1, 10, 99, 199].map(|key| cache.get(&key).is_some()), [true, false, true, true]);
+        assert_eq!(
+            [1, 10, 99, 199].map(|key| cache.get(&key).is_some()),
+            [true, false, true, true]
+        );
         assert!(cache.bytes <= MAX_BYTES);
     }
 }

@@ -38,8 +38,8 @@ pub(crate) struct Call<'t> {
 /// Why a request was not carried out. It has had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Postponed {
-    /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It needs a
-    /// transaction without any.
+    /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It
+    /// needs a transaction without any.
     NeedsOwnTransaction,
     /// It changes a key again, and so belongs into the next transaction.
     ChangesAgain,
@@ -79,8 +79,8 @@ impl<'t> Call<'t> {
         })
     }
 
-    /// Carries out a `MULTI` block as one request. The replies to [commands of the server](Run::Server) are
-    /// left null.
+    /// Carries out a `MULTI` block as one request. The replies to [commands of the
+    /// server](Run::Server) are left null.
     pub(crate) fn multi(&mut self, multi: &Multi) -> Result<Reply, Postponed> {
         self.request(|call| {
             if !multi.watched.iter().all(|watched| call.keys.is_unchanged(watched)) {
@@ -94,7 +94,8 @@ impl<'t> Call<'t> {
                 if call.keys.listings > listings {
                     call.listing_places.push(replies.len());
                 }
-                if matches!(call.interrupt, Some(Interrupt::OutOfTime)) && is(Mutant::TimeLimitIsScriptError)
+                if matches!(call.interrupt, Some(Interrupt::OutOfTime))
+                    && is(Mutant::TimeLimitIsScriptError)
                 {
                     call.interrupt = None;
                 }
@@ -117,7 +118,10 @@ impl<'t> Call<'t> {
     }
 
     /// Keeps all that a request does, or nothing if the request fails as a whole.
-    fn request(&mut self, carry_out: impl FnOnce(&mut Self) -> Outcome) -> Result<Reply, Postponed> {
+    fn request(
+        &mut self,
+        carry_out: impl FnOnce(&mut Self) -> Outcome,
+    ) -> Result<Reply, Postponed> {
         let (follows_changes, database) = (self.keys.needs_commit(), self.caller.keyspace.database);
         self.script_start = None;
         self.shared.effort.begin();
@@ -169,10 +173,13 @@ impl<'t> Call<'t> {
         outcome
     }
 
-    /// Refuses to change the key of a lock of a program. Two processes could hold the lock afterwards.
+    /// Refuses to change the key of a lock of a program. Two processes could hold the lock
+    /// afterwards.
     pub(super) fn protect_lock(&mut self, key: &Bytes) -> Result<(), Failure> {
         if is_lock_key(key) && self.keys.get(key).is_some() && self.keys.view.has_lease(key) {
-            return Err("ERR the key belongs to a lock of a program: Redis clients cannot change it".into());
+            return Err("ERR the key belongs to a lock of a program: Redis clients cannot change \
+                        it"
+            .into());
         }
         Ok(())
     }
@@ -189,12 +196,13 @@ impl<'t> Call<'t> {
         Err(match self.shared.settings.buffer_bytes() {
             limit if size <= limit => {
                 self.shared.has_lacked_room = true;
-                "TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)"
+                "TRYAGAIN the answer is too large while others have not read theirs (limit \
+                 `bufferBytes`)"
                     .into()
             }
             limit => format!(
-                "ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at \
-                 once"
+                "ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask \
+                 for less at once"
             )
             .into(),
         })

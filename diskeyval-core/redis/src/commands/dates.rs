@@ -1,17 +1,20 @@
-//! The dates at which keys expire, as clients of this node have set them. The store knows only times to live, by its own clock.
+//! The dates at which keys expire, as clients of this node have set them. The store knows only
+//! times to live, by its own clock.
 
 use diskeyval_proto::internal::BuildIdHasher;
 use hashbrown::HashMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The dates of at least so many keys are kept, and of at most twice as many. A table of 2^16 places has room for them.
+/// The dates of at least so many keys are kept, and of at most twice as many. A table of 2^16
+/// places has room for them.
 const GENERATION: usize = 57_000;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dates {
     /// Keeps clients from choosing keys with the same hash.
     seed: u64,
-    /// By the hash of a key: its revision, and the date in milliseconds since 1970. The later generation is the first.
+    /// By the hash of a key: its revision, and the date in milliseconds since 1970. The later
+    /// generation is the first.
     generations: [HashMap<u64, (u64, u64), BuildIdHasher>; 2],
 }
 

@@ -1,8 +1,8 @@
 //! Measures the work of a request, so that a long one does not hold up the other clients.
 //!
-//! A request first runs between those of other clients. If it takes too long for that, it has had no effect,
-//! and begins again on another thread. Commands estimate their work in *steps* of about a nanosecond. The
-//! clock, which is read only now and then, catches what the estimates miss.
+//! A request first runs between those of other clients. If it takes too long for that, it has had
+//! no effect, and begins again on another thread. Commands estimate their work in *steps* of about
+//! a nanosecond. The clock, which is read only now and then, catches what the estimates miss.
 
 use core::time::Duration;
 
@@ -47,11 +47,14 @@ impl Interrupt {
         match self {
             Interrupt::NeedsThread => None,
             Interrupt::OutOfTime => Some(
-                "TRYAGAIN the request has no effect: its scripts took more than a second on this machine"
+                "TRYAGAIN the request has no effect: its scripts took more than a second on this \
+                 machine"
                     .into(),
             ),
             Interrupt::TooLong => Some(
-                "ERR the request has no effect: it takes more than 10 seconds. Ask for less at once".into(),
+                "ERR the request has no effect: it takes more than 10 seconds. Ask for less at \
+                 once"
+                    .into(),
             ),
         }
     }
@@ -100,9 +103,14 @@ impl Effort {
         if self.steps - self.checked < CHECK_EVERY { Ok(()) } else { self.check() }
     }
 
-    /// Interrupts a request before work that would not fit into its turn, so that none is done twice.
+    /// Interrupts a request before work that would not fit into its turn, so that none is done
+    /// twice.
     pub(super) fn foresee(&mut self, steps: usize) -> Result<(), Failure> {
-        if self.has_thread || self.steps.saturating_add(steps) <= TURN { Ok(()) } else { self.charge(steps) }
+        if self.has_thread || self.steps.saturating_add(steps) <= TURN {
+            Ok(())
+        } else {
+            self.charge(steps)
+        }
     }
 
     /// Returns whether a text fits a pattern.

@@ -1,7 +1,7 @@
 //! Commands that concern when keys expire.
 //!
-//! How long a key still lives is decided by the clock of the store alone. The time of day only converts
-//! dates, when a command gives or asks for one.
+//! How long a key still lives is decided by the clock of the store alone. The time of day only
+//! converts dates, when a command gives or asks for one.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -39,8 +39,9 @@ impl Unit {
 
     /// Returns the unit that an option of `SET` and `GETEX` names.
     pub(super) fn of_option(option: &[u8]) -> Option<Unit> {
-        let is_one =
-            [&b"EX"[..], b"PX", b"EXAT", b"PXAT"].iter().any(|name| option.eq_ignore_ascii_case(name));
+        let is_one = [&b"EX"[..], b"PX", b"EXAT", b"PXAT"]
+            .iter()
+            .any(|name| option.eq_ignore_ascii_case(name));
         is_one.then(|| Unit::of(option))
     }
 }
@@ -66,7 +67,8 @@ pub(super) fn set_expiry(call: &mut Call<'_>, key: &Bytes, end: NewExpiry) -> bo
     }
 }
 
-/// Returns the date at which a key expires, in milliseconds since 1970, if a client of this node has set it.
+/// Returns the date at which a key expires, in milliseconds since 1970, if a client of this node
+/// has set it.
 fn remembered_date(call: &Call<'_>, key: &Bytes) -> Option<u64> {
     call.shared.expiry_dates.get(key, call.keys.committed_revision(key)?)
 }
@@ -77,9 +79,15 @@ fn invalid(command: &[u8]) -> Failure {
 }
 
 /// Reads a time.
-pub(super) fn end(text: &[u8], unit: Unit, shared: &Shared, command: &[u8]) -> Result<NewExpiry, Failure> {
+pub(super) fn end(
+    text: &[u8],
+    unit: Unit,
+    shared: &Shared,
+    command: &[u8],
+) -> Result<NewExpiry, Failure> {
     let invalid = || invalid(command);
-    let given = integer(text).ok_or(NOT_AN_INTEGER)?.checked_mul(unit.millis).ok_or_else(invalid)?;
+    let given =
+        integer(text).ok_or(NOT_AN_INTEGER)?.checked_mul(unit.millis).ok_or_else(invalid)?;
     let now = if unit.is_absolute { shared.unix_ms } else { 0 };
     let Ok(left) = u64::try_from(i128::from(given) - i128::from(now)) else { return Ok(None) };
     if left == 0 {
@@ -102,14 +110,22 @@ pub(super) fn positive_end(
     }
 }
 
-pub(super) fn setex(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn setex(
+    words: &[Bytes],
+    shared: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     let name = &words[0];
     let expiry = positive_end(&words[2], Unit::of(name), shared, name)?.ok_or(SYNTAX)?;
     ops.push(Op::new(words[1].clone(), Action::Set(words[3].clone(), expiry)));
     Ok(WritePlan::Blind(ReplyFrom::Ok))
 }
 
-pub(super) fn expire(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn expire(
+    words: &[Bytes],
+    shared: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     let unit = Unit::of(&words[0]);
     let [name, key, time] = words else { return Ok(WritePlan::AfterReading(expire_if)) };
     // Only a transaction remembers a date for `EXPIRETIME`.
@@ -146,7 +162,9 @@ impl Conditions {
         }
         let Conditions { no_time, a_time, later, earlier } = conditions;
         if no_time && (a_time || later || earlier) {
-            return Err("ERR NX and XX, GT or LT options at the same time are not compatible".into());
+            return Err(
+                "ERR NX and XX, GT or LT options at the same time are not compatible".into()
+            );
         }
         if later && earlier {
             return Err("ERR GT and LT options at the same time are not compatible".into());
@@ -179,9 +197,13 @@ fn expire_if(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     }
     let after = if let Some(Expiry::After(ttl)) = end { ttl } else { Duration::ZERO };
     // The same date again is neither later nor earlier, although the two clocks differ a little.
-    let is_same_date = remembered_date(call, key) == Some(call.shared.unix_ms.saturating_add(millis(after)));
-    let before =
-        if is_same_date && Unit::of(&words[0]).is_absolute { Some(after) } else { call.keys.expires_in(key) };
+    let is_same_date =
+        remembered_date(call, key) == Some(call.shared.unix_ms.saturating_add(millis(after)));
+    let before = if is_same_date && Unit::of(&words[0]).is_absolute {
+        Some(after)
+    } else {
+        call.keys.expires_in(key)
+    };
     let is_allowed = conditions.allow(before, after);
     if is_allowed {
         set_expiry(call, key, end);
@@ -213,9 +235,13 @@ pub(super) fn expiretime(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(time_of(call, words, date))
 }
 
-/// Replies with a time of a key, in the unit of the command. `time` gets the milliseconds that the key has
-/// left.
-fn time_of(call: &mut Call<'_>, words: &[Bytes], time: impl FnOnce(&Call<'_>, u64) -> u64) -> Reply {
+/// Replies with a time of a key, in the unit of the command. `time` gets the milliseconds that the
+/// key has left.
+fn time_of(
+    call: &mut Call<'_>,
+    words: &[Bytes],
+    time: impl FnOnce(&Call<'_>, u64) -> u64,
+) -> Reply {
     const NO_EXPIRY: i64 = -1;
     const NO_KEY: i64 = -2;
     let unit = Unit::of(&words[0]).millis;
@@ -223,7 +249,8 @@ fn time_of(call: &mut Call<'_>, words: &[Bytes], time: impl FnOnce(&Call<'_>, u6
         (None, _) => NO_KEY,
         (_, None) => NO_EXPIRY,
         (_, Some(left)) => {
-            i64::try_from(time(call, millis(left))).unwrap_or(i64::MAX).saturating_add(unit / 2) / unit
+            i64::try_from(time(call, millis(left))).unwrap_or(i64::MAX).saturating_add(unit / 2)
+                / unit
         }
     })
 }

@@ -1,5 +1,5 @@
-//! The numbers of `INCRBYFLOAT`: 80 bits, as Redis has them on x86-64. They are calculated in software, so
-//! all machines agree.
+//! The numbers of `INCRBYFLOAT`: 80 bits, as Redis has them on x86-64. They are calculated in
+//! software, so all machines agree.
 
 use alloc::format;
 use alloc::string::String;
@@ -27,8 +27,10 @@ impl Float {
     /// Reads a decimal number or an infinity.
     pub(super) fn parse(text: &[u8]) -> Result<Float, Failure> {
         let parsed = || {
-            let text =
-                core::str::from_utf8(text).ok().filter(|text| text.len() < MAX_TEXT)?.to_ascii_lowercase();
+            let text = core::str::from_utf8(text)
+                .ok()
+                .filter(|text| text.len() < MAX_TEXT)?
+                .to_ascii_lowercase();
             let unsigned = text.strip_prefix(['+', '-']).unwrap_or(&text);
             if matches!(unsigned, "inf" | "infinity") {
                 return Some(X87DoubleExtended::INFINITY);
@@ -54,7 +56,8 @@ impl Float {
         }
         // The sum is `mantissa` * 2 ^ (`exponent` - `BIAS`).
         const BIAS: u128 = 16383 + 63;
-        let (mantissa, exponent) = (sum.to_bits() & u128::from(u64::MAX), sum.to_bits() >> 64 & 0x7fff);
+        let (mantissa, exponent) =
+            (sum.to_bits() & u128::from(u64::MAX), sum.to_bits() >> 64 & 0x7fff);
         let digits = match BIAS.checked_sub(exponent) {
             None | Some(0) => doubled(mantissa, exponent - BIAS),
             Some(halvings) => halved(mantissa, halvings),
@@ -65,7 +68,8 @@ impl Float {
 
 /// Returns `true` for digits with at most one point, and perhaps an exponent of a few digits.
 fn is_decimal(text: &str) -> bool {
-    let are_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let are_digits =
+        |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let (number, exponent) = text.split_once('e').unwrap_or((text, "0"));
     let exponent = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
     are_digits(&number.replacen('.', "", 1)) && are_digits(exponent) && exponent.len() <= 6

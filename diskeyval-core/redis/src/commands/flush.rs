@@ -1,6 +1,8 @@
-//! `FLUSHDB` and `FLUSHALL`: they delete the keys that exist when they begin, one batch after the other.
+//! `FLUSHDB` and `FLUSHALL`: they delete the keys that exist when they begin, one batch after the
+//! other.
 //!
-//! Keys with a lease stay. The locks of programs have such keys, and two processes would hold one lock.
+//! Keys with a lease stay. The locks of programs have such keys, and two processes would hold one
+//! lock.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -30,8 +32,9 @@ fn ranges(keyspace: &Keyspace, words: &[Bytes]) -> Result<VecDeque<KeyRange>, Fa
         [how] if how.eq_ignore_ascii_case(b"sync") || how.eq_ignore_ascii_case(b"async") => {}
         _ => return Err(SYNTAX.into()),
     }
-    let is_meant =
-        |database: &u8| *database == keyspace.database || words[0].eq_ignore_ascii_case(b"flushall");
+    let is_meant = |database: &u8| {
+        *database == keyspace.database || words[0].eq_ignore_ascii_case(b"flushall")
+    };
     Ok((0..DATABASES)
         .filter(is_meant)
         .flat_map(|database| keyspace.in_database(database).ranges(b"", true))
@@ -59,11 +62,16 @@ impl Flush {
         while ops.is_empty()
             && let Some(range) = self.ranges.pop_front()
         {
-            for key in
-                self.view.pairs(&range).map(|(key, _)| key.to_bytes()).filter(|key| !self.view.has_lease(key))
+            for key in self
+                .view
+                .pairs(&range)
+                .map(|(key, _)| key.to_bytes())
+                .filter(|key| !self.view.has_lease(key))
             {
                 bytes += key.len() + OPERATION;
-                if let Some(last) = ops.last().filter(|_| ops.len() == MAX_OPERATIONS || bytes > max_batch) {
+                if let Some(last) =
+                    ops.last().filter(|_| ops.len() == MAX_OPERATIONS || bytes > max_batch)
+                {
                     self.ranges.push_front(range.rest(last.key(), false));
                     break;
                 }

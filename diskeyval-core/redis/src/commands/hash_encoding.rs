@@ -6,10 +6,10 @@
 //! index  = size* postcard(bits) TAG        2 ^ bits sizes, each a little-endian u32
 //! ```
 //!
-//! The records of a small hash are in the order in which they were added, as in Redis. Those of a large hash
-//! are sorted by the *rank* of their fields, a hash of 32 bits, whose highest bits are the *bucket* of a
-//! record. The index has the bytes of the buckets as a Fenwick tree. So a read adds up a few sizes to find
-//! its bucket, and a write changes a few.
+//! The records of a small hash are in the order in which they were added, as in Redis. Those of a
+//! large hash are sorted by the *rank* of their fields, a hash of 32 bits, whose highest bits are
+//! the *bucket* of a record. The index has the bytes of the buckets as a Fenwick tree. So a read
+//! adds up a few sizes to find its bucket, and a write changes a few.
 //!
 //! The first releases wrote no index. Such a hash gets one with its next write.
 
@@ -44,8 +44,12 @@ pub(crate) fn is_hash(value: &[u8]) -> bool {
 
 /// Returns the value of a new hash with these fields and their values.
 pub(crate) fn encode_hash(fields: &[[Bytes; 2]]) -> Bytes {
-    let empty =
-        Hash { stored: Bytes::from_static(EMPTY), len: 0, records: EMPTY.len()..EMPTY.len(), bits: None };
+    let empty = Hash {
+        stored: Bytes::from_static(EMPTY),
+        len: 0,
+        records: EMPTY.len()..EMPTY.len(),
+        bits: None,
+    };
     let changes: Vec<_> = fields.iter().map(|[field, value]| (field, Some(value))).collect();
     empty.edit(&changes, usize::MAX).0.into_value(EMPTY)
 }
@@ -70,7 +74,8 @@ fn rank(field: &[u8]) -> u64 {
 }
 
 fn encoded(value: &impl serde::Serialize) -> Vec<u8> {
-    postcard::serialize_with_flavor(value, Vec::with_capacity(64)).expect("memory is the only limit")
+    postcard::serialize_with_flavor(value, Vec::with_capacity(64))
+        .expect("memory is the only limit")
 }
 
 fn size_bytes(size: usize) -> [u8; SIZE] {
@@ -106,9 +111,11 @@ impl Hash {
     /// Reads the value of a key. An absent key is an empty hash.
     pub(super) fn parse(stored: Option<Bytes>) -> Result<Hash, Failure> {
         let stored = stored.unwrap_or(Bytes::from_static(EMPTY));
-        let counted =
-            stored.strip_prefix(MARK).and_then(|rest| postcard::take_from_bytes::<usize>(rest).ok());
-        let (len, start) = counted.map(|(len, rest)| (len, stored.len() - rest.len())).ok_or(WRONG_TYPE)?;
+        let counted = stored
+            .strip_prefix(MARK)
+            .and_then(|rest| postcard::take_from_bytes::<usize>(rest).ok());
+        let (len, start) =
+            counted.map(|(len, rest)| (len, stored.len() - rest.len())).ok_or(WRONG_TYPE)?;
         let plain = Hash { records: start..stored.len(), stored, len, bits: None };
         let indexed = plain.with_stored_index();
         if let Some(indexed) = indexed.as_ref().filter(|_| len > SMALL) {
@@ -128,7 +135,8 @@ impl Hash {
 
     /// Returns the hash with the index at the end of its value, if there is a valid one.
     fn with_stored_index(&self) -> Option<Hash> {
-        let (bits, rest) = self.stored.strip_suffix(TAG)?.split_last().filter(|(bits, _)| **bits <= 24)?;
+        let (bits, rest) =
+            self.stored.strip_suffix(TAG)?.split_last().filter(|(bits, _)| **bits <= 24)?;
         let end = rest.len().checked_sub(SIZE << bits).filter(|end| *end >= self.records.start)?;
         let indexed = Hash { records: self.records.start..end, bits: Some(*bits), ..self.clone() };
         (indexed.size(1 << bits) == indexed.records.len()).then_some(indexed)
@@ -175,8 +183,9 @@ impl Hash {
         };
         let own = rank(field);
         let range = self.start_of(bucket(own, bits))..self.start_of(bucket(own, bits) + 1);
-        let found =
-            self.within(range.clone()).find(|record| record.field == field || rank(record.field) > own);
+        let found = self
+            .within(range.clone())
+            .find(|record| record.field == field || rank(record.field) > own);
         match found {
             Some(record) if record.field == field => Ok(record),
             later => Err(later.map_or(range.end, |later| later.place.start)),
@@ -196,12 +205,13 @@ impl Hash {
         self.within(self.records.clone()).map(|record| self.pair(&record))
     }
 
-    /// Returns about `count` pairs from a cursor on, and the next cursor: a rank, or 0 at the end. A small
-    /// hash is returned whole.
+    /// Returns about `count` pairs from a cursor on, and the next cursor: a rank, or 0 at the end.
+    /// A small hash is returned whole.
     pub(super) fn scan(&self, cursor: u64, count: usize) -> (Vec<(Bytes, Bytes)>, u64) {
         let Some(bits) = self.bits else { return (self.pairs().collect(), 0) };
         let (mut pairs, mut last) = (Vec::new(), 0);
-        for record in self.within(self.start_of(bucket(cursor.min(u32::MAX.into()), bits))..self.records.end)
+        for record in
+            self.within(self.start_of(bucket(cursor.min(u32::MAX.into()), bits))..self.records.end)
         {
             match rank(record.field) {
                 rank if rank < cursor => continue,
@@ -213,10 +223,15 @@ impl Hash {
         (pairs, 0)
     }
 
-    /// Sets fields, and removes those without a value. Returns what becomes of the value of the key, and its number of
-    /// fields.
-    pub(super) fn edit(self, changes: &[(&Bytes, Option<&Bytes>)], max_value: usize) -> (Edited, usize) {
-        let reindexed = |hash: &Hash| hash.reindexed().filter(|hash| hash.stored.len() <= max_value);
+    /// Sets fields, and removes those without a value. Returns what becomes of the value of the
+    /// key, and its number of fields.
+    pub(super) fn edit(
+        self,
+        changes: &[(&Bytes, Option<&Bytes>)],
+        max_value: usize,
+    ) -> (Edited, usize) {
+        let reindexed =
+            |hash: &Hash| hash.reindexed().filter(|hash| hash.stored.len() <= max_value);
         let other = reindexed(&self);
         // An empty hash stands for an absent key.
         let is_stored = other.is_none() && self.len > 0;
@@ -233,7 +248,8 @@ impl Hash {
         (edited, len)
     }
 
-    /// Returns the edit that makes the changes, with the new number of fields and the new place of the records.
+    /// Returns the edit that makes the changes, with the new number of fields and the new place of
+    /// the records.
     fn spliced(&self, changes: &[(&Bytes, Option<&Bytes>)]) -> (Edit, usize, Range<usize>) {
         // A field that is named twice has its first place, and its last value.
         let mut by_field = BTreeMap::new();
@@ -243,16 +259,23 @@ impl Hash {
         let (mut splices, mut len) = (Vec::new(), self.len);
         for (field, (position, value)) in by_field {
             let place = self.find(field).map_or_else(|at| at..at, |record| record.place);
-            len = (len + usize::from(value.is_some())).saturating_sub(usize::from(!place.is_empty()));
+            len =
+                (len + usize::from(value.is_some())).saturating_sub(usize::from(!place.is_empty()));
             let record = value.map(|value| encoded(&(field, value))).unwrap_or_default();
-            splices.push(Splice { place, order: self.bits.map_or(position, |_| rank(field)), record });
+            splices.push(Splice {
+                place,
+                order: self.bits.map_or(position, |_| rank(field)),
+                record,
+            });
         }
         splices.sort_by_key(|splice| (splice.place.start, splice.place.end, splice.order));
 
         let (nodes, count) = (self.bits.map_or(0, usize::from) + 1, encoded(&len));
         let inserted = splices.iter().map(|splice| splice.record.len()).sum::<usize>();
-        let mut edit =
-            Edit::new(splices.len() + nodes + 1, MARK.len() + count.len() + inserted + nodes * SIZE);
+        let mut edit = Edit::new(
+            splices.len() + nodes + 1,
+            MARK.len() + count.len() + inserted + nodes * SIZE,
+        );
         edit.insert(MARK);
         edit.insert(&count);
         let (start, mut read) = (edit.len(), self.records.start);
@@ -271,7 +294,8 @@ impl Hash {
     fn splice_index(&self, bits: u8, splices: &[Splice], edit: &mut Edit) {
         let mut changes = Vec::with_capacity(usize::from(bits) + 1);
         for splice in splices.iter().filter(|splice| splice.record.len() != splice.place.len()) {
-            changes.extend(nodes_above(bucket(splice.order, bits), bits).map(|node| (node, splice)));
+            changes
+                .extend(nodes_above(bucket(splice.order, bits), bits).map(|node| (node, splice)));
         }
         changes.sort_by_key(|(node, _)| *node);
         let mut read = self.records.end;
@@ -297,8 +321,10 @@ impl Hash {
         if self.suits(self.len) {
             return None;
         }
-        let mut records: Vec<_> =
-            self.within(self.records.clone()).map(|record| (rank(record.field), record.place)).collect();
+        let mut records: Vec<_> = self
+            .within(self.records.clone())
+            .map(|record| (rank(record.field), record.place))
+            .collect();
         records.sort_by_key(|(rank, _)| *rank);
         let mut value = [MARK, &encoded(&records.len())].concat();
         let (start, len) = (value.len(), records.len());
@@ -308,9 +334,12 @@ impl Hash {
         if let Some(bits) = bits {
             let mut sizes = vec![0; 1 << bits];
             for (rank, place) in records {
-                nodes_above(bucket(rank, bits), bits).for_each(|node| sizes[node - 1] += place.len());
+                nodes_above(bucket(rank, bits), bits)
+                    .for_each(|node| sizes[node - 1] += place.len());
             }
-            value.extend(sizes.into_iter().flat_map(size_bytes).chain([bits]).chain(TAG.iter().copied()));
+            value.extend(
+                sizes.into_iter().flat_map(size_bytes).chain([bits]).chain(TAG.iter().copied()),
+            );
         }
         Some(Hash { stored: value.into(), len, records: start..end, bits })
     }

@@ -19,7 +19,12 @@ fn load(call: &mut Call<'_>, words: &[Bytes]) -> Result<Hash, Failure> {
 }
 
 /// Sets fields of the hash that a request names. Returns how many are new.
-fn put(call: &mut Call<'_>, words: &[Bytes], pairs: &[[Bytes; 2]], event: Event) -> Result<usize, Failure> {
+fn put(
+    call: &mut Call<'_>,
+    words: &[Bytes],
+    pairs: &[[Bytes; 2]],
+    event: Event,
+) -> Result<usize, Failure> {
     let (hash, limits) = (load(call, words)?, call.keys.limits);
     let changes: Vec<_> = pairs.iter().map(|[field, value]| (field, Some(value))).collect();
     let (former_len, (edited, len)) = (hash.len, hash.edit(&changes, limits.max_value));
@@ -39,7 +44,11 @@ pub(super) fn mset(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 }
 
 pub(super) fn setnx(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    if load(call, words)?.get(&words[2]).is_some() { Ok(Reply::Integer(0)) } else { set(call, words) }
+    if load(call, words)?.get(&words[2]).is_some() {
+        Ok(Reply::Integer(0))
+    } else {
+        set(call, words)
+    }
 }
 
 pub(super) fn incrby(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
@@ -55,15 +64,20 @@ pub(super) fn incrbyfloat(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     if by.is_infinite() {
         return Err("ERR value is NaN or Infinity".into());
     }
-    let former = load(call, words)?.get(&words[2]).map_or(Ok(Float::ZERO), |value| Float::parse(&value));
+    let former =
+        load(call, words)?.get(&words[2]).map_or(Ok(Float::ZERO), |value| Float::parse(&value));
     let sum = former.map_err(|_| "ERR hash value is not a float")?.plus(by)?;
-    put(call, words, &[[words[2].clone(), sum.clone()]], Event::HIncrByFloat).map(|_| Reply::Bulk(sum))
+    put(call, words, &[[words[2].clone(), sum.clone()]], Event::HIncrByFloat)
+        .map(|_| Reply::Bulk(sum))
 }
 
 pub(super) fn del(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let (hash, key) = (load(call, words)?, &words[1]);
-    let changes: Vec<_> =
-        words[2..].iter().filter(|field| hash.get(field).is_some()).map(|field| (field, None)).collect();
+    let changes: Vec<_> = words[2..]
+        .iter()
+        .filter(|field| hash.get(field).is_some())
+        .map(|field| (field, None))
+        .collect();
     if changes.is_empty() {
         return Ok(Reply::Integer(0));
     }
@@ -90,7 +104,10 @@ pub(super) fn mget(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 
 pub(super) fn getall(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(Reply::Map(
-        load(call, words)?.pairs().map(|(field, value)| (Reply::Bulk(field), Reply::Bulk(value))).collect(),
+        load(call, words)?
+            .pairs()
+            .map(|(field, value)| (Reply::Bulk(field), Reply::Bulk(value)))
+            .collect(),
     ))
 }
 

@@ -37,7 +37,9 @@ pub(super) fn command(_: &mut Shared, _: &mut Caller, words: &[Bytes]) -> Outcom
     };
     match &words.get(1).map_or(b"INFO".to_vec(), |subcommand| subcommand.to_ascii_uppercase())[..] {
         b"COUNT" => Ok(Reply::count(COMMANDS.len())),
-        b"LIST" => Ok(Reply::Array(COMMANDS.iter().map(|command| Reply::bulk(command.name)).collect())),
+        b"LIST" => {
+            Ok(Reply::Array(COMMANDS.iter().map(|command| Reply::bulk(command.name)).collect()))
+        }
         b"INFO" => Ok(Reply::Array(
             named.into_iter().map(|found| found.map_or(Reply::Null, table::describe)).collect(),
         )),
@@ -51,10 +53,9 @@ fn set_config(words: &[Bytes]) -> Outcome {
     let (pairs @ [_, ..], []) = words.as_chunks() else { return Err(wrong_number("config|set")) };
     for [name, value] in pairs {
         if !name.eq_ignore_ascii_case(b"notify-keyspace-events") {
-            return Err(
-                "ERR CONFIG SET takes only notify-keyspace-events: other options are those of the node"
-                    .into(),
-            );
+            return Err("ERR CONFIG SET takes only notify-keyspace-events: other options are \
+                        those of the node"
+                .into());
         }
         if !value.iter().all(|class| b"Ag$lshzxeKEtmdn".contains(class)) {
             return Err("ERR CONFIG SET failed: an event class is none of Ag$lshzxeKEtmdn".into());
@@ -93,20 +94,28 @@ pub(super) fn config(shared: &mut Shared, _: &mut Caller, words: &[Bytes]) -> Ou
     }
     let found = settings.into_iter().zip(fits).filter(|(_, fits)| *fits);
     Ok(Reply::Map(
-        found.map(|((name, value), _)| (Reply::bulk(name), Reply::bulk(value.to_string()))).collect(),
+        found
+            .map(|((name, value), _)| (Reply::bulk(name), Reply::bulk(value.to_string())))
+            .collect(),
     ))
 }
 
 pub(super) fn time(shared: &mut Shared, _: &mut Caller, _: &[Bytes]) -> Outcome {
     let micros = shared.unix_ms % 1000 * 1000;
-    Ok(Reply::Array(vec![Reply::bulk((shared.unix_ms / 1000).to_string()), Reply::bulk(micros.to_string())]))
+    Ok(Reply::Array(vec![
+        Reply::bulk((shared.unix_ms / 1000).to_string()),
+        Reply::bulk(micros.to_string()),
+    ]))
 }
 
 pub(super) fn info(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let Usage { bytes, quota, .. } = call.keys.view.usage();
     let requests = call.shared.requests;
     let sections = [
-        ("Memory", format!("used_memory:{bytes}\r\nmaxmemory:{quota}\r\nmaxmemory_policy:noeviction\r\n")),
+        (
+            "Memory",
+            format!("used_memory:{bytes}\r\nmaxmemory:{quota}\r\nmaxmemory_policy:noeviction\r\n"),
+        ),
         ("Persistence", "loading:0\r\n".into()),
         ("Stats", format!("total_commands_processed:{requests}\r\nevicted_keys:0\r\n")),
         ("Replication", "role:master\r\nconnected_slaves:0\r\n".into()),
@@ -118,20 +127,27 @@ pub(super) fn info(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 
 /// Returns the reply to `INFO` at the sentinel port.
 pub(crate) fn sentinel_info(shared: &Shared, words: &[Bytes]) -> Reply {
-    info_text(shared, "sentinel", &[("Sentinel", "sentinel_masters:1\r\nsentinel_tilt:0\r\n".into())], words)
+    info_text(
+        shared,
+        "sentinel",
+        &[("Sentinel", "sentinel_masters:1\r\nsentinel_tilt:0\r\n".into())],
+        words,
+    )
 }
 
 /// Returns the sections that the words ask for: of those that every port has, and of further ones.
 fn info_text(shared: &Shared, mode: &str, further: &[(&str, String)], words: &[Bytes]) -> Reply {
     let Shared { settings, unix_ms, started, clients, .. } = shared;
-    let (node, port, uptime) = (&settings.node, settings.port, unix_ms.saturating_sub(*started) / 1000);
+    let (node, port, uptime) =
+        (&settings.node, settings.port, unix_ms.saturating_sub(*started) / 1000);
     let version = env!("CARGO_PKG_VERSION");
     let first = [
         (
             "Server",
             format!(
-                "redis_version:{REDIS_VERSION}\r\nredis_mode:{mode}\r\ndiskeyval_version:{version}\r\n\
-                 diskeyval_node:{node}\r\ntcp_port:{port}\r\nuptime_in_seconds:{uptime}\r\n"
+                "redis_version:{REDIS_VERSION}\r\nredis_mode:{mode}\r\ndiskeyval_version:\
+                 {version}\r\ndiskeyval_node:{node}\r\ntcp_port:{port}\r\nuptime_in_seconds:\
+                 {uptime}\r\n"
             ),
         ),
         ("Clients", format!("connected_clients:{clients}\r\nblocked_clients:0\r\n")),
@@ -154,8 +170,8 @@ fn keyspace(call: &Call<'_>) -> String {
     let view = call.keys.view;
     let line = |database| {
         let ranges = call.caller.keyspace.in_database(database).ranges(b"", false);
-        let keys =
-            Some(ranges.iter().map(|range| view.count(range)).sum::<usize>()).filter(|keys| *keys > 0)?;
+        let keys = Some(ranges.iter().map(|range| view.count(range)).sum::<usize>())
+            .filter(|keys| *keys > 0)?;
         let expiring: usize = ranges.iter().map(|range| view.count_expiring(range)).sum();
         Some(format!("db{database}:keys={keys},expires={expiring},avg_ttl=0\r\n"))
     };

@@ -18,13 +18,18 @@ use super::writes::{ReplyFrom, WritePlan};
 use crate::protocol::{Failure, NOT_AN_INTEGER, Outcome, Reply, SYNTAX, glob, integer};
 use crate::transaction::{DATABASES, Event, locate};
 
-/// A cursor is less than this, so that clients which know only floating-point numbers can pass it on.
+/// A cursor is less than this, so that clients which know only floating-point numbers can pass it
+/// on.
 const CURSORS: u64 = 1 << 53;
 
 const NO_CURSOR: &str = "ERR invalid cursor";
 const NO_KEY: &str = "ERR no such key";
 
-pub(super) fn del(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn del(
+    words: &[Bytes],
+    _: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     // Nothing is read first: the result of the commit says which keys existed.
     ops.extend(words[1..].iter().map(|key| Op::delete(key.clone())));
     Ok(WritePlan::Blind(ReplyFrom::Found))
@@ -44,7 +49,10 @@ fn kind_of(value: &[u8]) -> &'static str {
 
 /// Returns the revision of the last change of a key. It serves as a fencing token.
 pub(super) fn revision(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    Ok(call.keys.revision(&words[1])?.map_or(Reply::Null, |revision| Reply::Integer(revision.cast_signed())))
+    Ok(call
+        .keys
+        .revision(&words[1])?
+        .map_or(Reply::Null, |revision| Reply::Integer(revision.cast_signed())))
 }
 
 /// Parses the number of a database.
@@ -162,17 +170,21 @@ pub(super) struct ScanOptions {
 
 impl ScanOptions {
     pub(super) fn parse(words: &[Bytes]) -> Result<ScanOptions, Failure> {
-        let cursor =
-            core::str::from_utf8(&words[0]).ok().and_then(|text| text.parse().ok()).ok_or(NO_CURSOR)?;
+        let cursor = core::str::from_utf8(&words[0])
+            .ok()
+            .and_then(|text| text.parse().ok())
+            .ok_or(NO_CURSOR)?;
         let (pairs, []) = words[1..].as_chunks::<2>() else { return Err(SYNTAX.into()) };
-        let mut options = ScanOptions { cursor, pattern: Bytes::from_static(b"*"), count: 10, kind: None };
+        let mut options =
+            ScanOptions { cursor, pattern: Bytes::from_static(b"*"), count: 10, kind: None };
         for [option, value] in pairs {
             match &option.to_ascii_uppercase()[..] {
                 b"MATCH" => options.pattern = value.clone(),
                 b"TYPE" => options.kind = Some(value.clone()),
                 b"COUNT" => {
                     let given = integer(value).ok_or(NOT_AN_INTEGER)?;
-                    options.count = usize::try_from(given).ok().filter(|count| *count > 0).ok_or(SYNTAX)?;
+                    options.count =
+                        usize::try_from(given).ok().filter(|count| *count > 0).ok_or(SYNTAX)?;
                 }
                 _ => return Err(SYNTAX.into()),
             }
@@ -182,7 +194,8 @@ impl ScanOptions {
     }
 }
 
-/// Returns a page of keys. A cursor of Redis is a number, so this node remembers the key at which each ends.
+/// Returns a page of keys. A cursor of Redis is a number, so this node remembers the key at which
+/// each ends.
 pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let ScanOptions { cursor, pattern, count, kind } = ScanOptions::parse(&words[1..])?;
     let after = match cursor {
@@ -190,7 +203,8 @@ pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
         _ => Some(call.shared.cursors.get(&cursor).cloned().ok_or(NO_CURSOR)?),
     };
 
-    // `COUNT` is a hint. A page that is too large for the buffers ends earlier, but has at least one key.
+    // `COUNT` is a hint. A page that is too large for the buffers ends earlier, but has at least
+    // one key.
     let prefix = glob::prefix(&pattern);
     let max_size = call.room() / 2;
     let mut size = 0;
@@ -213,11 +227,12 @@ pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
         call.shared.update_cache(call.caller.id, CacheUpdate::Cursor(next, compact(&[last])));
     }
 
-    // As in Redis, the filters apply to the finished page. So a rare pattern cannot make one call read all
-    // keys.
+    // As in Redis, the filters apply to the finished page. So a rare pattern cannot make one call
+    // read all keys.
     let mut names = Vec::new();
     for (name, its_kind) in page {
-        let is_of_kind = kind.as_ref().is_none_or(|kind| kind.eq_ignore_ascii_case(its_kind.as_bytes()));
+        let is_of_kind =
+            kind.as_ref().is_none_or(|kind| kind.eq_ignore_ascii_case(its_kind.as_bytes()));
         if is_of_kind && call.shared.effort.matches(&pattern, &name)? {
             names.push(Reply::Bulk(name));
         }

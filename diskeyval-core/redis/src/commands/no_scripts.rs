@@ -7,7 +7,8 @@ use super::call::Call;
 use super::shared::Shared;
 use crate::protocol::Outcome;
 
-const NONE: &str = "ERR this node runs no scripts: build its program with the feature `scripts` of diskeyval";
+const NONE: &str =
+    "ERR this node runs no scripts: build its program with the feature `scripts` of diskeyval";
 
 #[derive(Debug, Default)]
 pub(super) struct Interpreter {}

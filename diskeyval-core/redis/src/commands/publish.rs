@@ -1,7 +1,7 @@
 //! Messages: those that clients publish, and those about changed keys.
 //!
-//! A published message is a key that lives for a moment. So it reaches all nodes in the order of the log, and
-//! is committed with the script or transaction that has sent it.
+//! A published message is a key that lives for a moment. So it reaches all nodes in the order of
+//! the log, and is committed with the script or transaction that has sent it.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -35,8 +35,9 @@ impl Message {
     /// Returns the messages that an event of a key causes.
     pub(crate) fn of(step: &Step, event: Event) -> [Option<Message>; 2] {
         if step.key.starts_with(MESSAGES.as_bytes()) {
-            let published =
-                postcard::from_bytes::<(&[u8], &[u8])>(&step.value).ok().filter(|_| event == Event::Set);
+            let published = postcard::from_bytes::<(&[u8], &[u8])>(&step.value)
+                .ok()
+                .filter(|_| event == Event::Set);
             let message = published.map(|(channel, text)| {
                 let channel = step.value.slice_ref(channel);
                 Message { subject: channel.clone(), channel, text: step.value.slice_ref(text) }
@@ -61,7 +62,11 @@ impl Message {
     }
 }
 
-pub(super) fn publish(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn publish(
+    words: &[Bytes],
+    shared: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     let value = postcard::to_vec(&(&words[1], &words[2])).expect("memory is the only limit");
     shared.settings.limits().check(words[1].len(), value.len())?;
     let mut count = shared.subscribers.channels.get(&words[1]).map_or(0, |clients| clients.len());
@@ -95,7 +100,10 @@ pub(super) fn pubsub(shared: &mut Shared, caller: &mut Caller, words: &[Bytes]) 
             let clients = |channel| channels.get(channel).filter(|_| keyspace.may_read(channel));
             let count = |channel| Reply::count(clients(channel).map_or(0, |clients| clients.len()));
             Ok(Reply::Array(
-                named.iter().flat_map(|channel| [Reply::Bulk(channel.clone()), count(channel)]).collect(),
+                named
+                    .iter()
+                    .flat_map(|channel| [Reply::Bulk(channel.clone()), count(channel)])
+                    .collect(),
             ))
         }
         (b"NUMPAT", []) => Ok(Reply::count(shared.subscribers.pattern_count)),

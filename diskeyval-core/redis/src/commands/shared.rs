@@ -62,8 +62,8 @@ pub struct Settings {
     pub buffer_bytes: Option<usize>,
     /// The limit `maxWrites`. `None`: the default.
     pub max_writes: Option<usize>,
-    /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is
-    /// none.
+    /// The quota of the cluster in the latest view, or that of this node before the first view; 0
+    /// if there is none.
     pub quota: usize,
 }
 
@@ -72,14 +72,14 @@ impl Settings {
         Limits { max_key: self.max_key, max_value: self.max_value }
     }
 
-    /// Returns how many batches of blind writes may be in flight, and how many later links of commits. The
-    /// node has other writers, too.
+    /// Returns how many batches of blind writes may be in flight, and how many later links of
+    /// commits. The node has other writers, too.
     pub(crate) fn max_batches(&self) -> usize {
         self.max_writes.unwrap_or_else(|| diskeyval_proto::Limits::default().max_writes).div_ceil(4)
     }
 
-    /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that, each gets
-    /// only a small share.
+    /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that,
+    /// each gets only a small share.
     pub(crate) fn buffer_bytes(&self) -> usize {
         self.buffer_bytes.unwrap_or_else(|| diskeyval_proto::Limits::default().buffer_bytes)
     }
@@ -104,14 +104,15 @@ pub(crate) struct Shared {
     /// The state of the random numbers.
     random: u64,
     pub(crate) subscribers: Arc<Subscribers>,
-    /// Where each `SCAN` goes on. Its cursor is a number, as in Redis, and stands for the last key that was
-    /// returned.
+    /// Where each `SCAN` goes on. Its cursor is a number, as in Redis, and stands for the last key
+    /// that was returned.
     pub(super) cursors: Arc<Cache<u64, Bytes>>,
     /// The scripts that this node knows, by their SHA-1.
     pub(super) scripts: Arc<Cache<String, Bytes>>,
     pub(super) expiry_dates: Arc<Dates>,
     pub(super) interpreter: Interpreter,
-    /// In the copy for the thread of a long request: the updates of its caches, which the server repeats.
+    /// In the copy for the thread of a long request: the updates of its caches, which the server
+    /// repeats.
     pub(crate) updates_of_job: Option<Vec<CacheUpdate>>,
 }
 
@@ -128,7 +129,15 @@ impl Shared {
     pub(crate) fn new(settings: Settings, unix_ms: u64, random: u64) -> Shared {
         let effort = Effort::new(settings.clock.clone(), false);
         let expiry_dates = Arc::new(Dates::new(random));
-        Shared { settings, effort, unix_ms, started: unix_ms, random, expiry_dates, ..Shared::default() }
+        Shared {
+            settings,
+            effort,
+            unix_ms,
+            started: unix_ms,
+            random,
+            expiry_dates,
+            ..Shared::default()
+        }
     }
 
     /// Returns what a long request needs on another thread.

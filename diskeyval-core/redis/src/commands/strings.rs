@@ -13,7 +13,9 @@ use super::floats::Float;
 use super::hash_encoding::{check_edit, is_hash};
 use super::shared::Shared;
 use super::writes::{self, ReplyFrom, WritePlan};
-use crate::protocol::{Failure, NOT_AN_INTEGER, Outcome, Reply, SYNTAX, WRONG_TYPE, integer, wrong_number};
+use crate::protocol::{
+    Failure, NOT_AN_INTEGER, Outcome, Reply, SYNTAX, WRONG_TYPE, integer, wrong_number,
+};
 use crate::transaction::{Edit, Edited, Event};
 
 /// Returns the value of a key that has to be a string.
@@ -30,7 +32,10 @@ pub(super) fn get(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 
 pub(super) fn mget(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(Reply::Array(
-        words[1..].iter().map(|key| Reply::optional(string(call, key).unwrap_or_default())).collect(),
+        words[1..]
+            .iter()
+            .map(|key| Reply::optional(string(call, key).unwrap_or_default()))
+            .collect(),
     ))
 }
 
@@ -44,14 +49,15 @@ enum Comparison<'w> {
 }
 
 impl<'w> Comparison<'w> {
-    /// Reads an option in upper case, with the word after it. Returns `None` if it is no comparison.
+    /// Reads an option in upper case, with the word after it. Returns `None` if it is no
+    /// comparison.
     fn parse(option: &[u8], value: &'w Bytes) -> Result<Option<Comparison<'w>>, Failure> {
         match option {
             b"IFEQ" => Ok(Some(Comparison::Equal(value))),
             b"IFNE" => Ok(Some(Comparison::Different(value))),
-            b"IFDEQ" | b"IFDNE" => {
-                Err("ERR digests are not supported: compare the value itself, with IFEQ or IFNE".into())
-            }
+            b"IFDEQ" | b"IFDNE" => Err("ERR digests are not supported: compare the value itself, \
+                                        with IFEQ or IFNE"
+                .into()),
             _ => Ok(None),
         }
     }
@@ -138,7 +144,11 @@ fn set_after_reading(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     })
 }
 
-pub(super) fn set(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn set(
+    words: &[Bytes],
+    shared: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     let (key, value) = (&words[1], &words[2]);
     if words.len() == 3 {
         ops.push(Op::set(key.clone(), value.clone()));
@@ -159,7 +169,11 @@ pub(super) fn set(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Re
     Ok(WritePlan::Blind(ReplyFrom::OkOrNull))
 }
 
-pub(super) fn setnx(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn setnx(
+    words: &[Bytes],
+    _: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     ops.push(Op::set(words[1].clone(), words[2].clone()).only_if(Expect::Absent));
     Ok(WritePlan::Blind(ReplyFrom::Found))
 }
@@ -228,7 +242,11 @@ fn pairs<'w>(
     }
 }
 
-pub(super) fn mset(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn mset(
+    words: &[Bytes],
+    _: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     ops.extend(pairs(words, "mset")?.map(|(key, value)| Op::set(key.clone(), value.clone())));
     Ok(WritePlan::Blind(ReplyFrom::Ok))
 }
@@ -254,7 +272,8 @@ pub(super) fn strlen(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(Reply::count(string(call, &words[1])?.map_or(0, |value| value.len())))
 }
 
-/// Writes bytes at an offset of a string, after zeros if the string is shorter. Returns the new length.
+/// Writes bytes at an offset of a string, after zeros if the string is shorter. Returns the new
+/// length.
 fn overwrite(
     call: &mut Call<'_>,
     key: &Bytes,
@@ -291,7 +310,9 @@ pub(super) fn getrange(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
         return Ok(Reply::bulk(""));
     }
     let from = usize::try_from(place(from, value.len())).unwrap_or(0);
-    let end = usize::try_from(place(to, value.len()).max(0).saturating_add(1)).unwrap_or(0).min(value.len());
+    let end = usize::try_from(place(to, value.len()).max(0).saturating_add(1))
+        .unwrap_or(0)
+        .min(value.len());
     Ok(Reply::Bulk(if from < end { value.slice(from..end) } else { Bytes::new() }))
 }
 
@@ -306,7 +327,11 @@ pub(super) fn setrange(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 }
 
 /// Carries out `INCR`, `INCRBY`, `DECR` and `DECRBY`.
-pub(super) fn add(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+pub(super) fn add(
+    words: &[Bytes],
+    _: &mut Shared,
+    ops: &mut Vec<Op>,
+) -> Result<WritePlan, Failure> {
     let mut by = words.get(2).map_or(Some(1), |text| integer(text)).ok_or(NOT_AN_INTEGER)?;
     if matches!(words[0][0], b'd' | b'D') {
         by = by.checked_neg().ok_or("ERR decrement would overflow")?;

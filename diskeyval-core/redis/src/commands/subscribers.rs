@@ -28,7 +28,9 @@ impl Subscription {
     pub(crate) fn can_match_events(&self) -> bool {
         let prefix = if self.is_pattern { glob::prefix(&self.name) } else { self.name.clone() };
         let is_open = prefix.len() < self.name.len();
-        EVENT_CHANNELS.iter().any(|start| prefix.starts_with(start) || is_open && start.starts_with(&prefix))
+        EVENT_CHANNELS
+            .iter()
+            .any(|start| prefix.starts_with(start) || is_open && start.starts_with(&prefix))
     }
 }
 
@@ -59,8 +61,8 @@ fn within_text<I, V>(
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subscribers {
     pub(crate) channels: BTreeMap<Bytes, Clients>,
-    /// The patterns by their literal prefix, and then by a later literal. A message is compared only with
-    /// those that can match.
+    /// The patterns by their literal prefix, and then by a later literal. A message is compared
+    /// only with those that can match.
     patterns: ByText<ByText<BTreeMap<Bytes, Clients>>>,
     /// The number of different patterns.
     pub(super) pattern_count: usize,
@@ -118,7 +120,9 @@ impl Subscribers {
     /// Returns all subscriptions with their clients.
     pub(crate) fn all(&self) -> impl Iterator<Item = (Subscription, &Clients)> {
         let of = |is_pattern| {
-            move |(name, clients): (&Bytes, _)| (Subscription { is_pattern, name: name.clone() }, clients)
+            move |(name, clients): (&Bytes, _)| {
+                (Subscription { is_pattern, name: name.clone() }, clients)
+            }
         };
         self.channels.iter().map(of(false)).chain(self.patterns().map(of(true)))
     }
@@ -133,7 +137,9 @@ impl Subscribers {
         alike.flat_map(|alike| alike.range(..=channel.len())).flat_map(|(len, by_literal)| {
             let starts = 0..=if *len == 0 { 0 } else { channel.len() - len };
             let mut found = BTreeMap::new();
-            found.extend(starts.filter_map(|start| by_literal.get_key_value(&channel[start..start + len])));
+            found.extend(
+                starts.filter_map(|start| by_literal.get_key_value(&channel[start..start + len])),
+            );
             found.into_values().flatten()
         })
     }
@@ -145,15 +151,22 @@ mod tests {
 
     /// Returns how many subscriptions get the messages of a channel.
     fn matching(subscribers: &Subscribers, channel: &[u8]) -> usize {
-        let patterns = subscribers.candidates(channel).filter(|(pattern, _)| glob::matches(pattern, channel));
+        let patterns =
+            subscribers.candidates(channel).filter(|(pattern, _)| glob::matches(pattern, channel));
         patterns.count() + usize::from(subscribers.channels.contains_key(channel))
     }
 
     #[test]
     fn a_message_is_compared_with_few_of_many_patterns_and_gets_to_each_once() {
         let mut subscribers = Subscribers::default();
-        let forms =
-            ["__keyspace@0__:N/*", "__keyspace@*__:N/*", "__key*__:N/?*", "*:N/*", "*N/*N/", r"*:N/[0-9]*\/"];
+        let forms = [
+            "__keyspace@0__:N/*",
+            "__keyspace@*__:N/*",
+            "__key*__:N/?*",
+            "*:N/*",
+            "*N/*N/",
+            r"*:N/[0-9]*\/",
+        ];
         for (number, form) in (1000..2000).flat_map(|number| forms.map(|form| (number, form))) {
             let name = form.replace('N', &alloc::format!("{number}")).into();
             subscribers.add(&Subscription { is_pattern: true, name }, ClientId(1), 0);
@@ -180,7 +193,11 @@ mod tests {
             let subscription = Subscription { is_pattern, name: name.into() };
             subscribers.add(&subscription, ClientId(1), 0);
             assert_eq!(subscribers.want_events(), can_match, "{name}");
-            assert_eq!(matching(&subscribers, b"__keyevent@0__:del"), usize::from(can_match), "{name}");
+            assert_eq!(
+                matching(&subscribers, b"__keyevent@0__:del"),
+                usize::from(can_match),
+                "{name}"
+            );
             subscribers.remove(&subscription, ClientId(1));
             assert!(subscribers.is_empty() && !subscribers.want_events());
         }

@@ -31,7 +31,8 @@ pub(crate) enum Run {
     Script,
     /// Deletes all keys.
     Flush,
-    /// Concerns connections, so the server carries it out. In a `MULTI` block, that happens after the commit.
+    /// Concerns connections, so the server carries it out. In a `MULTI` block, that happens after
+    /// the commit.
     Server(ServerCommand),
 }
 
@@ -68,7 +69,8 @@ pub(crate) struct Command {
 impl Command {
     /// Returns which words of a request with so many are keys.
     pub(crate) fn keys(&self, words: usize) -> impl Iterator<Item = usize> + use<> {
-        let [first, last, step] = self.keys.map(|place| usize::try_from(place).unwrap_or(words - 1));
+        let [first, last, step] =
+            self.keys.map(|place| usize::try_from(place).unwrap_or(words - 1));
         (first.max(1)..last + 1).step_by(step.max(1))
     }
 
@@ -233,13 +235,19 @@ pub(crate) fn describe(command: &Command) -> Reply {
 pub(crate) fn document(command: &Command) -> (Reply, Reply) {
     let (group, summary) = match command.run {
         Run::Read(_) | Run::Server(ServerCommand::Watch) => ("generic", "Reads keys"),
-        Run::Write(_) if !command.names_keys() => ("pubsub", "Sends a message to subscribers at all nodes"),
-        Run::Write(_) | Run::Update(_) | Run::Flush => ("generic", "Changes keys on a majority of the nodes"),
+        Run::Write(_) if !command.names_keys() => {
+            ("pubsub", "Sends a message to subscribers at all nodes")
+        }
+        Run::Write(_) | Run::Update(_) | Run::Flush => {
+            ("generic", "Changes keys on a majority of the nodes")
+        }
         Run::Info(_) | Run::Server(ServerCommand::Sentinel) => {
             ("server", "Describes this node if it reaches a majority")
         }
         Run::Server(ServerCommand::Subscribe) => ("pubsub", "Subscribes to messages"),
-        Run::Server(ServerCommand::Exec) => ("transactions", "Carries out the queued commands atomically"),
+        Run::Server(ServerCommand::Exec) => {
+            ("transactions", "Carries out the queued commands atomically")
+        }
         Run::Local(_) | Run::Server(_) => ("connection", "Is answered by this node alone"),
         Run::Script => ("scripting", "Runs a Lua script atomically"),
     };
@@ -269,7 +277,8 @@ mod tests {
     #[test]
     fn errors_are_those_of_redis() {
         let refused = |words: &[&'static str]| {
-            let words: Vec<Bytes> = words.iter().map(|word| Bytes::from_static(word.as_bytes())).collect();
+            let words: Vec<Bytes> =
+                words.iter().map(|word| Bytes::from_static(word.as_bytes())).collect();
             of(&words).map(|command| command.name).expect_err("refused")
         };
         assert_eq!(

@@ -42,8 +42,13 @@ pub(crate) enum ReplyFrom {
 }
 
 impl ReplyFrom {
-    /// Returns the reply to operations with these results. `is_hash` is asked about a key that is no number.
-    pub(crate) fn reply(self, results: &[OpResult], mut is_hash: impl FnMut(&Bytes) -> bool) -> Reply {
+    /// Returns the reply to operations with these results. `is_hash` is asked about a key that is
+    /// no number.
+    pub(crate) fn reply(
+        self,
+        results: &[OpResult],
+        mut is_hash: impl FnMut(&Bytes) -> bool,
+    ) -> Reply {
         match (self, results) {
             (ReplyFrom::Constant(reply), _) => reply,
             (ReplyFrom::Count(count), _) => Reply::count(count),
@@ -63,7 +68,10 @@ impl ReplyFrom {
 }
 
 fn has_found(result: &OpResult) -> bool {
-    matches!(result, OpResult::Set | OpResult::Deleted { found: true } | OpResult::Expires { found: true })
+    matches!(
+        result,
+        OpResult::Set | OpResult::Deleted { found: true } | OpResult::Expires { found: true }
+    )
 }
 
 /// Carries out a write as a part of a transaction.
@@ -71,7 +79,8 @@ pub(super) fn in_transaction(call: &mut Call<'_>, write: Write, words: &[Bytes])
     let mut ops = Vec::new();
     match write(words, call.shared, &mut ops)? {
         WritePlan::Blind(reply) => {
-            let results: Vec<OpResult> = ops.into_iter().map(|op| apply(&mut call.keys, op)).collect();
+            let results: Vec<OpResult> =
+                ops.into_iter().map(|op| apply(&mut call.keys, op)).collect();
             Ok(reply.reply(&results, |key| call.keys.get(key).is_some_and(|value| is_hash(&value))))
         }
         WritePlan::AfterReading(run) => run(call, words),

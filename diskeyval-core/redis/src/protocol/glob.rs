@@ -7,7 +7,8 @@ use bytes::Bytes;
 
 use super::Failure;
 
-/// The most bytes of a pattern after its literal prefix. Each byte of a text can be compared with them all.
+/// The most bytes of a pattern after its literal prefix. Each byte of a text can be compared with
+/// them all.
 const MAX_PATTERN: usize = 8 << 10;
 
 /// Refuses a pattern that is too long.
@@ -15,8 +16,8 @@ pub(crate) fn check(pattern: &[u8]) -> Result<(), Failure> {
     match pattern.len() - prefix_len(pattern) {
         ..=MAX_PATTERN => Ok(()),
         len => Err(format!(
-            "ERR the pattern has {len} bytes from its first wildcard on, and the limit is {MAX_PATTERN}: use a \
-             shorter one"
+            "ERR the pattern has {len} bytes from its first wildcard on, and the limit is \
+             {MAX_PATTERN}: use a shorter one"
         )
         .into()),
     }
@@ -28,8 +29,8 @@ pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     fits
 }
 
-/// Returns whether a text fits a pattern. Reports to `charge` how many bytes it compares, which are no more
-/// than the lengths of both multiplied, and ends with its first error.
+/// Returns whether a text fits a pattern. Reports to `charge` how many bytes it compares, which are
+/// no more than the lengths of both multiplied, and ends with its first error.
 pub(crate) fn try_match<E>(
     mut pattern: &[u8],
     mut text: &[u8],
@@ -122,8 +123,8 @@ pub(crate) fn prefix(pattern: &[u8]) -> Bytes {
     Bytes::copy_from_slice(&pattern[..prefix_len(pattern)])
 }
 
-/// Returns a further text that they all contain: up to 32 bytes of the last literal before any class or
-/// escape.
+/// Returns a further text that they all contain: up to 32 bytes of the last literal before any
+/// class or escape.
 pub(crate) fn later_literal(pattern: &[u8]) -> Bytes {
     let plain = pattern.split(|byte| b"[\\".contains(byte)).next().unwrap_or_default();
     let literals = plain.split(|byte| b"*?".contains(byte)).skip(1);
@@ -150,11 +151,12 @@ mod tests {
             (r"[\]]x", &["]x"], &["x"]),
             ("[a", &["a"], &["b", ""]),
         ] {
-            fits.iter()
-                .for_each(|text| assert!(matches(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}"));
-            others
-                .iter()
-                .for_each(|text| assert!(!matches(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}"));
+            fits.iter().for_each(|text| {
+                assert!(matches(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}")
+            });
+            others.iter().for_each(|text| {
+                assert!(!matches(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}")
+            });
         }
     }
 
@@ -180,7 +182,10 @@ mod tests {
     #[test]
     fn many_stars_take_no_time() {
         assert!(!matches("*a".repeat(1000).as_bytes(), "a".repeat(999).as_bytes()));
-        assert!(!matches(["*a".repeat(500), "b".into()].concat().as_bytes(), "a".repeat(10_000).as_bytes()));
+        assert!(!matches(
+            ["*a".repeat(500), "b".into()].concat().as_bytes(),
+            "a".repeat(10_000).as_bytes()
+        ));
     }
 
     #[test]

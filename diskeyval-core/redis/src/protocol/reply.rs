@@ -59,9 +59,10 @@ impl Typed {
         match self {
             Typed::Boolean(true) => b"t",
             Typed::Boolean(false) => b"f",
-            Typed::Status(text) | Typed::Double(text) | Typed::BigNumber(text) | Typed::Verbatim(_, text) => {
-                text
-            }
+            Typed::Status(text)
+            | Typed::Double(text)
+            | Typed::BigNumber(text)
+            | Typed::Verbatim(_, text) => text,
         }
     }
 
@@ -108,7 +109,10 @@ impl Reply {
             #[cfg(feature = "scripts")]
             Reply::Typed(typed) => typed.text().len(),
             Reply::Text(text) => text.len(),
-            Reply::Array(items) | Reply::Set(items) | Reply::Push(items) | Reply::Several(items) => {
+            Reply::Array(items)
+            | Reply::Set(items)
+            | Reply::Push(items)
+            | Reply::Several(items) => {
                 items.iter().fold(0_usize, |sum, item| sum.saturating_add(item.size()))
             }
             Reply::Map(pairs) => pairs.iter().map(|(key, value)| key.size() + value.size()).sum(),
@@ -212,8 +216,13 @@ mod tests {
             String::from_utf8(bytes.into()).expect("text")
         };
         let map = Reply::Map(vec![(Reply::bulk("a"), Reply::Integer(-1))]);
-        let list =
-            Reply::Array(vec![Reply::Null, Reply::NullArray, Reply::Text("hi".into()), Reply::OK, map]);
+        let list = Reply::Array(vec![
+            Reply::Null,
+            Reply::NullArray,
+            Reply::Text("hi".into()),
+            Reply::OK,
+            map,
+        ]);
         let two = "*5\r\n$-1\r\n*-1\r\n$2\r\nhi\r\n+OK\r\n*2\r\n$1\r\na\r\n:-1\r\n";
         let three = "*5\r\n_\r\n_\r\n=6\r\ntxt:hi\r\n+OK\r\n%1\r\n$1\r\na\r\n:-1\r\n";
         assert_eq!(

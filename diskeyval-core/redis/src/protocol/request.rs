@@ -13,7 +13,8 @@ use super::Failure;
 /// The words of a request: a command and its arguments.
 pub(crate) type Words = Vec<Bytes>;
 
-/// A request, or why it is not carried out: it was too large, and its words were dropped as they arrived.
+/// A request, or why it is not carried out: it was too large, and its words were dropped as they
+/// arrived.
 type Parsed = Result<Words, Failure>;
 
 /// The longest line: the head of an argument, or a whole inline request.
@@ -55,8 +56,8 @@ pub(crate) type ProtocolError = Cow<'static, str>;
 #[derive(Debug, Default)]
 pub(crate) struct Parser {
     bytes: BytesMut,
-    /// What has arrived after `bytes`, in blocks: a request holds the memory of its block for as long as it
-    /// is kept.
+    /// What has arrived after `bytes`, in blocks: a request holds the memory of its block for as
+    /// long as it is kept.
     later: VecDeque<BytesMut>,
     later_len: usize,
     /// What is read of the next request, and how many of its words are missing.
@@ -133,9 +134,12 @@ impl Parser {
             match self.bytes.first() {
                 None => return Ok(None),
                 Some(b'*') => {
-                    let Some(count) = self.head(1, "too big mbulk count string")? else { return Ok(None) };
-                    let count =
-                        count.filter(|count| *count <= MAX_WORDS).ok_or("invalid multibulk length")?;
+                    let Some(count) = self.head(1, "too big mbulk count string")? else {
+                        return Ok(None);
+                    };
+                    let count = count
+                        .filter(|count| *count <= MAX_WORDS)
+                        .ok_or("invalid multibulk length")?;
                     if count > bounds.words {
                         return Err("unauthenticated multibulk length".into());
                     }
@@ -200,7 +204,9 @@ impl Parser {
         if kind != b'$' {
             return Err(format!("expected '$', got '{}'", char::from(kind).escape_default()).into());
         }
-        let Some(length) = self.head(self.read + 1, "too big bulk count string")? else { return Ok(None) };
+        let Some(length) = self.head(self.read + 1, "too big bulk count string")? else {
+            return Ok(None);
+        };
         let length = length.and_then(|length| usize::try_from(length).ok());
         let length = length.filter(|length| *length <= MAX_WORD).ok_or("invalid bulk length")?;
         // What was read so far counts, too: all of it is kept until the request is complete.
@@ -210,16 +216,23 @@ impl Parser {
             }
             let most = bounds.bytes;
             self.refuse(
-                format!("ERR the request has more than {most} bytes, and has no effect: send less at once")
-                    .into(),
+                format!(
+                    "ERR the request has more than {most} bytes, and has no effect: send less at \
+                     once"
+                )
+                .into(),
             );
         }
         Ok(Some(length + LINE_END))
     }
 
-    /// Reads a number and the end of its line. `None`: the line is not complete. Within, `None`: it is no
-    /// number.
-    fn head(&mut self, from: usize, too_long: &'static str) -> Result<Option<Option<i64>>, ProtocolError> {
+    /// Reads a number and the end of its line. `None`: the line is not complete. Within, `None`: it
+    /// is no number.
+    fn head(
+        &mut self,
+        from: usize,
+        too_long: &'static str,
+    ) -> Result<Option<Option<i64>>, ProtocolError> {
         let rest = &self.bytes[from..];
         let Some(len) = rest.iter().take(MAX_LINE).position(|byte| *byte == b'\r') else {
             return if rest.len() >= MAX_LINE { Err(too_long.into()) } else { Ok(None) };
@@ -259,8 +272,8 @@ pub(crate) fn integer(text: &[u8]) -> Option<i64> {
     core::str::from_utf8(text).ok().filter(|_| is_plain)?.parse().ok()
 }
 
-/// Splits a line into words. A word in quotes may have spaces, and in double quotes `\n`, `\xff` and others
-/// stand for a byte. `None`: a quote is not closed, or something follows it.
+/// Splits a line into words. A word in quotes may have spaces, and in double quotes `\n`, `\xff`
+/// and others stand for a byte. `None`: a quote is not closed, or something follows it.
 fn split(line: &[u8]) -> Option<Words> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii_start();
@@ -289,16 +302,18 @@ fn quoted<'l>(quote: u8, mut rest: &'l [u8], word: &mut Vec<u8>) -> Option<&'l [
         rest = after;
         match (byte, rest) {
             (byte, _) if byte == quote => return Some(rest),
-            (b'\\', [b'x', high, low, after @ ..]) if quote == b'"' => match (hex(*high), hex(*low)) {
-                (Some(high), Some(low)) => {
-                    word.push(high << 4 | low);
-                    rest = after;
+            (b'\\', [b'x', high, low, after @ ..]) if quote == b'"' => {
+                match (hex(*high), hex(*low)) {
+                    (Some(high), Some(low)) => {
+                        word.push(high << 4 | low);
+                        rest = after;
+                    }
+                    _ => {
+                        word.push(b'x');
+                        rest = &rest[1..];
+                    }
                 }
-                _ => {
-                    word.push(b'x');
-                    rest = &rest[1..];
-                }
-            },
+            }
             (b'\\', [escaped, after @ ..]) if quote == b'"' || *escaped == quote => {
                 word.push(match (quote, escaped) {
                     (b'"', b'n') => b'\n',
@@ -407,7 +422,9 @@ mod tests {
     fn a_request_holds_the_memory_of_its_block_alone() {
         let mut parser = Parser::default();
         (0..20 * BLOCK / 4).for_each(|_| parser.push(b"a b\n"));
-        assert!(parser.bytes.len() <= BLOCK && parser.later.iter().all(|block| block.len() <= BLOCK));
+        assert!(
+            parser.bytes.len() <= BLOCK && parser.later.iter().all(|block| block.len() <= BLOCK)
+        );
         let mut count = 0;
         while let Ok(Some(_)) = parser.next(BOUNDS) {
             count += 1;

@@ -1,12 +1,14 @@
-//! Blind writes of all clients, gathered into a batch whose operations are independent. Writes of one key are separated again
-//! (`separation.rs`).
+//! Blind writes of all clients, gathered into a batch whose operations are independent. Writes of
+//! one key are separated again (`separation.rs`).
 
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key, mutate};
+use diskeyval_proto::internal::{
+    Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key, mutate,
+};
 use diskeyval_proto::{
     Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, Refusal, View,
 };
@@ -48,7 +50,8 @@ struct Part {
     operations: usize,
 }
 
-/// Requests that are answered together: those of one batch, or those of one client that need a chain.
+/// Requests that are answered together: those of one batch, or those of one client that need a
+/// chain.
 #[derive(Debug)]
 pub(super) struct WriteBatch {
     parts: Vec<Part>,
@@ -76,7 +79,15 @@ impl Part {
 impl WriteBatch {
     fn new(ops: Vec<Op>, parts: Vec<Part>, is_chained: bool) -> WriteBatch {
         let (batch, max_links) = (Batch::from(ops).independent(), is_chained.then_some(MAX_LINKS));
-        WriteBatch { parts, ended: 0, results: Vec::new(), batch, max_links, links: Vec::new(), refusals: 0 }
+        WriteBatch {
+            parts,
+            ended: 0,
+            results: Vec::new(),
+            batch,
+            max_links,
+            links: Vec::new(),
+            refusals: 0,
+        }
     }
 
     fn open_parts(&mut self) -> &mut [Part] {
@@ -98,8 +109,8 @@ impl BlindWrites {
         self.since.map(|since| since + MAX_GATHERING)
     }
 
-    /// Returns `true` if an operation replaces a counter of this batch. The error of a counter depends on the type of its value, and
-    /// that is looked up after the batch.
+    /// Returns `true` if an operation replaces a counter of this batch. The error of a counter
+    /// depends on the type of its value, and that is looked up after the batch.
     fn replaces_counter(&self, op: &Op) -> bool {
         !self.counters.is_empty()
             && matches!(op.action(), Action::Set(..) | Action::Delete)
@@ -125,7 +136,8 @@ impl Server {
         let mut ops = Vec::new();
         let reply = match write(words, &mut self.shared, &mut ops) {
             Ok(WritePlan::Blind(reply))
-                if ops.len() <= MAX_OPERATIONS && !ops.iter().any(|op| self.needs_view(op.key())) =>
+                if ops.len() <= MAX_OPERATIONS
+                    && !ops.iter().any(|op| self.needs_view(op.key())) =>
             {
                 reply
             }
@@ -138,8 +150,10 @@ impl Server {
             }
         };
         let writes = &self.writes;
-        let is_full = writes.ops.len() + ops.len() > MAX_OPERATIONS || writes.bytes + bytes > max_bytes;
-        if is_full || activity != Activity::Idle && ops.iter().any(|op| writes.replaces_counter(op)) {
+        let is_full =
+            writes.ops.len() + ops.len() > MAX_OPERATIONS || writes.bytes + bytes > max_bytes;
+        if is_full || activity != Activity::Idle && ops.iter().any(|op| writes.replaces_counter(op))
+        {
             self.send_writes();
             if activity != Activity::Idle {
                 return Gathered::Later;
@@ -160,9 +174,12 @@ impl Server {
         Gathered::Yes
     }
 
-    /// Returns `true` if a write of a key has to take turns with transactions, or may concern a lock.
+    /// Returns `true` if a write of a key has to take turns with transactions, or may concern a
+    /// lock.
     fn needs_view(&self, key: &Bytes) -> bool {
-        self.reservations.is_contested(key, self.now) || self.commits.has_priority_on(key) || is_lock_key(key)
+        self.reservations.is_contested(key, self.now)
+            || self.commits.has_priority_on(key)
+            || is_lock_key(key)
     }
 
     pub(super) fn send_due_writes(&mut self) {
@@ -212,7 +229,10 @@ impl Server {
             if self.now < deadline {
                 self.send_batch(writes);
             } else {
-                self.fail_writes(writes, &reply_text(&Refusal::Overloaded { limit: "maxWrites" }.into()));
+                self.fail_writes(
+                    writes,
+                    &reply_text(&Refusal::Overloaded { limit: "maxWrites" }.into()),
+                );
             }
         }
     }
@@ -225,9 +245,13 @@ impl Server {
             Some(max_links) => {
                 let room = self.shared.settings.max_batches().saturating_sub(self.writes.in_flight);
                 let ops = writes.batch.operations();
-                chain(writes.open_parts().iter().map(|part| part.operations), ops, max_links.min(room))
-                    .into_iter()
-                    .unzip()
+                chain(
+                    writes.open_parts().iter().map(|part| part.operations),
+                    ops,
+                    max_links.min(room),
+                )
+                .into_iter()
+                .unzip()
             }
         };
         self.writes.in_flight += links.len();
@@ -245,7 +269,8 @@ impl Server {
         let (mut ended_ops, mut has_failed, mut over_quota) = (0, false, None);
         // After a link without effect, no later one has had any.
         for (position, (count, result)) in links.into_iter().zip(results).enumerate() {
-            let operations: usize = writes.open_parts()[..count].iter().map(|part| part.operations).sum();
+            let operations: usize =
+                writes.open_parts()[..count].iter().map(|part| part.operations).sum();
             match result {
                 Ok(result) if position == 0 => writes.results.extend(result.results),
                 Ok(result) => match &result.results[..] {
@@ -271,20 +296,23 @@ impl Server {
             return self.end_writes(writes);
         }
         if ended_ops > 0 {
-            writes.batch = Batch::from(writes.batch.operations().split_off(ended_ops)).independent();
+            writes.batch =
+                Batch::from(writes.batch.operations().split_off(ended_ops)).independent();
         }
         match over_quota {
-            _ if has_failed => {
-                self.fail_writes(writes, &"TRYAGAIN an earlier write of the pipeline has failed".into())
-            }
+            _ if has_failed => self.fail_writes(
+                writes,
+                &"TRYAGAIN an earlier write of the pipeline has failed".into(),
+            ),
             None => self.send_batch(writes),
-            // The leader refuses a batch as a whole. So that a `DEL` succeeds beside any number of failing `SET`s, the requests that do
-            // not grow the state are sent again.
+            // The leader refuses a batch as a whole. So that a `DEL` succeeds beside any number of
+            // failing `SET`s, the requests that do not grow the state are sent again.
             Some(error) if writes.open_parts().len() > 1 && writes.refusals < 2 => {
                 writes.refusals += 1;
                 match writes.refusals {
                     1 => _ = self.ask(Ask::View(Read::Local), InFlight::OverQuota(writes, error)),
-                    // The state has changed since the view, or there is no room for times to live either.
+                    // The state has changed since the view, or there is no room for times to live
+                    // either.
                     _ => self.send_what_fits(writes, error, None),
                 }
             }
@@ -292,10 +320,17 @@ impl Server {
         }
     }
 
-    /// Sends the requests of a batch again that do not grow the state of a view; without a view, those that delete.
-    pub(super) fn send_what_fits(&mut self, mut writes: WriteBatch, error: Error, view: Option<View>) {
-        let fits =
-            |op: &Op| view.as_ref().map_or(matches!(op.action(), Action::Delete), |view| !view.grows_by(op));
+    /// Sends the requests of a batch again that do not grow the state of a view; without a view,
+    /// those that delete.
+    pub(super) fn send_what_fits(
+        &mut self,
+        mut writes: WriteBatch,
+        error: Error,
+        view: Option<View>,
+    ) {
+        let fits = |op: &Op| {
+            view.as_ref().map_or(matches!(op.action(), Action::Delete), |view| !view.grows_by(op))
+        };
         let (mut all, mut kept, why) =
             (writes.batch.operations().into_iter(), Vec::new(), reply_text(&error));
         for part in writes.open_parts() {
@@ -327,7 +362,8 @@ impl Server {
         }
     }
 
-    /// Replies to the requests of a batch. The view shows the types of counters that are no numbers.
+    /// Replies to the requests of a batch. The view shows the types of counters that are no
+    /// numbers.
     pub(super) fn reply_to_writes(&mut self, writes: WriteBatch, view: Option<View>) {
         let holds_hash = |key: &Bytes| {
             view.as_ref().and_then(|view| view.find(key)).is_some_and(|found| is_hash(found.value))

@@ -23,7 +23,10 @@ impl Connection {
     /// Counts a command that writes. `key` is the place of its first key.
     #[inline]
     pub(super) fn count_write(&mut self, words: &[Bytes], key: usize) {
-        self.tally.note_write(words.get(key).map_or(&[], |key| key), words[1..].iter().map(Bytes::len).sum());
+        self.tally.note_write(
+            words.get(key).map_or(&[], |key| key),
+            words[1..].iter().map(Bytes::len).sum(),
+        );
     }
 
     /// Counts the writes in a request that was part of a commit.
@@ -75,7 +78,8 @@ impl Server {
         if !closed.tally.is_empty() {
             let address = &closed.session.endpoints.client;
             let host = address.rsplit_once(':').map_or(&address[..], |(host, _)| host);
-            self.former_callers.update(&closed.session.describe_at(host), |tally| tally.add(&closed.tally));
+            self.former_callers
+                .update(&closed.session.describe_at(host), |tally| tally.add(&closed.tally));
         }
     }
 
@@ -84,7 +88,15 @@ impl Server {
         let mut open: Vec<&Connection> =
             self.connections.values().filter(|one| !one.tally.is_empty()).collect();
         open.small_sort_by_key(|one| (Reverse(one.tally.weight()), one.session.caller.id));
-        let listed = |one: &Connection| Caller { kind: KIND, name: one.session.describe(), tally: one.tally };
-        open.into_iter().take(MAX_LISTED).map(listed).chain(self.former_callers.list(KIND)).collect()
+        let listed = |one: &Connection| Caller {
+            kind: KIND,
+            name: one.session.describe(),
+            tally: one.tally,
+        };
+        open.into_iter()
+            .take(MAX_LISTED)
+            .map(listed)
+            .chain(self.former_callers.list(KIND))
+            .collect()
     }
 }

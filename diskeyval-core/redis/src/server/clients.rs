@@ -12,7 +12,9 @@ use diskeyval_proto::internal::SmallSort;
 use super::Server;
 use super::session::Session;
 use crate::ClientId;
-use crate::protocol::{Failure, Outcome, Reply, SYNTAX, Version, integer, unknown_subcommand, wrong_number};
+use crate::protocol::{
+    Failure, Outcome, Reply, SYNTAX, Version, integer, unknown_subcommand, wrong_number,
+};
 use crate::users::DEFAULT;
 
 /// The steps of any command about connections, and those of listing or filtering one connection.
@@ -25,7 +27,9 @@ const MAX_FILTERS: usize = 64;
 
 /// Returns about how many steps a command of the server takes, beside so many clients.
 pub(super) fn steps_of(words: &[Bytes], clients: usize) -> usize {
-    let is = |name: &[u8]| words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(name);
+    let is = |name: &[u8]| {
+        words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(name)
+    };
     let each = match words.len() {
         _ if is(b"list") => LISTED,
         len if is(b"kill") => FILTERED * MAX_FILTERS.min(len / 2),
@@ -61,9 +65,11 @@ impl Server {
                 session.caller.check_admin("client|kill")?;
                 self.kill(id, filters)
             }
-            (name @ (b"id" | b"getname" | b"setname" | b"setinfo" | b"info" | b"reads" | b"kill"), _) => {
-                Err(wrong_number(&format!("client|{}", name.escape_ascii())))
-            }
+            (
+                name
+                @ (b"id" | b"getname" | b"setname" | b"setinfo" | b"info" | b"reads" | b"kill"),
+                _,
+            ) => Err(wrong_number(&format!("client|{}", name.escape_ascii()))),
             _ => Err(unknown_subcommand(words, "CLIENT")),
         }
     }
@@ -74,7 +80,8 @@ impl Server {
         open.map(|connection| &connection.session).collect()
     }
 
-    /// Carries out `CLIENT LIST`. A user that may not write everything sees only its own connections.
+    /// Carries out `CLIENT LIST`. A user that may not write everything sees only its own
+    /// connections.
     fn list(&self, id: ClientId, options: &[Bytes]) -> Outcome {
         let (mut sessions, own) = (self.sessions(), &self.connections[&id].session);
         sessions.retain(|session| {
@@ -82,16 +89,23 @@ impl Server {
         });
         match options {
             [] => {}
-            [option, kind] if option.eq_ignore_ascii_case(b"type") => retain_type(&mut sessions, kind)?,
+            [option, kind] if option.eq_ignore_ascii_case(b"type") => {
+                retain_type(&mut sessions, kind)?
+            }
             [option, ids @ ..] if option.eq_ignore_ascii_case(b"id") && !ids.is_empty() => {
-                let ids: BTreeSet<i64> =
-                    ids.iter().map(|id| integer(id)).collect::<Option<_>>().ok_or("ERR Invalid client ID")?;
+                let ids: BTreeSet<i64> = ids
+                    .iter()
+                    .map(|id| integer(id))
+                    .collect::<Option<_>>()
+                    .ok_or("ERR Invalid client ID")?;
                 sessions.retain(|session| ids.contains(&session.caller.id.0.cast_signed()));
             }
             _ => return Err(SYNTAX.into()),
         }
         sessions.small_sort_by_key(|session| session.caller.id);
-        Ok(Reply::Text(sessions.into_iter().map(|session| describe(session, self.shared.unix_ms)).collect()))
+        Ok(Reply::Text(
+            sessions.into_iter().map(|session| describe(session, self.shared.unix_ms)).collect(),
+        ))
     }
 
     /// Carries out `CLIENT KILL`, with an address or with filters.
@@ -136,8 +150,9 @@ impl Server {
     ) -> Result<(), Failure> {
         match filter {
             b"id" => {
-                let id =
-                    integer(value).filter(|id| *id > 0).ok_or("ERR client-id should be greater than 0")?;
+                let id = integer(value)
+                    .filter(|id| *id > 0)
+                    .ok_or("ERR client-id should be greater than 0")?;
                 sessions.retain(|session| session.caller.id.0.cast_signed() == id);
             }
             b"addr" => sessions.retain(|session| session.endpoints.client == *value),
@@ -175,7 +190,8 @@ fn describe(session: &Session, now: u64) -> String {
         (String::from_utf8_lossy(&session.name), session.user_name(), session.last);
     let (age, idle) = (now.saturating_sub(session.since) / 1000, now.saturating_sub(at) / 1000);
     let patterns = session.patterns;
-    let (channels, database) = (session.subscriptions.len() - patterns, session.caller.keyspace.database);
+    let (channels, database) =
+        (session.subscriptions.len() - patterns, session.caller.keyspace.database);
     let multi = session.queued.as_ref().map_or(-1, |queued| queued.commands.len().cast_signed());
     let version = if session.version == Version::Two { 2 } else { 3 };
     let flags = match multi {
@@ -184,7 +200,9 @@ fn describe(session: &Session, now: u64) -> String {
         _ => 'N',
     };
     format!(
-        "id={id} addr={address} laddr={local} fd={id} name={name} age={age} idle={idle} flags={flags} db={database} sub={channels} psub={patterns} ssub=0 multi={multi} \
-         qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={last} user={user} redir=-1 resp={version}\n"
+        "id={id} addr={address} laddr={local} fd={id} name={name} age={age} idle={idle} \
+         flags={flags} db={database} sub={channels} psub={patterns} ssub=0 multi={multi} qbuf=0 \
+         qbuf-free=0 argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={last} \
+         user={user} redir=-1 resp={version}\n"
     )
 }

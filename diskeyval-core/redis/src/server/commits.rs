@@ -1,8 +1,9 @@
 //! Commits groups, and retries them after a conflict.
 //!
-//! A group is *blocked* if it has read a key that a commit of this node is changing. It would only conflict, so it runs again when that
-//! commit has ended. A request that is blocked repeatedly, or whose long script has to run again, gets *priority*: until it is done,
-//! other clients of this node do not change its keys.
+//! A group is *blocked* if it has read a key that a commit of this node is changing. It would only
+//! conflict, so it runs again when that commit has ended. A request that is blocked repeatedly, or
+//! whose long script has to run again, gets *priority*: until it is done, other clients of this
+//! node do not change its keys.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -83,12 +84,13 @@ pub(super) struct Commits {
     pub(super) in_flight: usize,
     /// Their links, without the first of each.
     later_links: usize,
-    /// For the hash of each key that commits in flight change, the number of the last one. A collision only costs time, since a commit
-    /// checks what it has read.
+    /// For the hash of each key that commits in flight change, the number of the last one. A
+    /// collision only costs time, since a commit checks what it has read.
     changing: HashMap<u64, u64, BuildIdHasher>,
     /// The clients that each of them blocks.
     blocked: BTreeMap<u64, Vec<ClientId>>,
-    /// The clients for which the present view has no room, each with the key that too many others change.
+    /// The clients for which the present view has no room, each with the key that too many others
+    /// change.
     pub(super) crowded_out: Vec<(ClientId, Bytes)>,
     /// Commits with the results of their links. They count as in flight for views that are older.
     pub(super) finished: VecDeque<(Commit, Vec<Result<BatchResult, Error>>)>,
@@ -107,14 +109,18 @@ impl Commits {
     }
 
     /// Returns `true` if no request has priority but perhaps one of these.
-    pub(super) fn is_priority_within<'a>(&self, attempts: impl IntoIterator<Item = &'a Attempt>) -> bool {
-        self.priority
-            .as_ref()
-            .is_none_or(|priority| attempts.into_iter().any(|attempt| attempt.client == priority.client))
+    pub(super) fn is_priority_within<'a>(
+        &self,
+        attempts: impl IntoIterator<Item = &'a Attempt>,
+    ) -> bool {
+        self.priority.as_ref().is_none_or(|priority| {
+            attempts.into_iter().any(|attempt| attempt.client == priority.client)
+        })
     }
 }
 
-/// Adds the next requests of a chain. Once a request of a client runs again, so do its later ones, whatever their errors are.
+/// Adds the next requests of a chain. Once a request of a client runs again, so do its later ones,
+/// whatever their errors are.
 fn add_fate<'r>(fates: &mut Vec<(Attempt, Fate<'r>)>, attempt: Attempt, fate: Fate<'r>) {
     match (fates.last_mut().filter(|(last, _)| last.client == attempt.client), fate) {
         (Some((last, Fate::Applied)), Fate::Applied) | (Some((last, Fate::Retried(_))), _) => {
@@ -125,15 +131,20 @@ fn add_fate<'r>(fates: &mut Vec<(Attempt, Fate<'r>)>, attempt: Attempt, fate: Fa
 }
 
 impl Server {
-    /// Commits a group, or lets it wait. It has run on a view of this revision, at this time of day.
+    /// Commits a group, or lets it wait. It has run on a view of this revision, at this time of
+    /// day.
     pub(super) fn submit(&mut self, group: Group<Attempt>, revision: u64, unix_ms: u64) {
         let (commits, keys) = (&self.commits, || group.sets().flat_map(ReadWriteSet::keys));
         let read_set = || group.sets().flat_map(ReadWriteSet::read_set);
         if !commits.is_priority_within(group.members())
-            && group.sets().flat_map(ReadWriteSet::write_set).any(|key| commits.has_priority_on(key))
+            && group
+                .sets()
+                .flat_map(ReadWriteSet::write_set)
+                .any(|key| commits.has_priority_on(key))
         {
             let attempts = by_client(group.into_members()).into_iter();
-            let blocked: Vec<ClientId> = attempts.filter_map(|attempt| self.retry_or_fail(attempt)).collect();
+            let blocked: Vec<ClientId> =
+                attempts.filter_map(|attempt| self.retry_or_fail(attempt)).collect();
             match &mut self.commits.priority {
                 Some(priority) => priority.blocked.extend(blocked),
                 None => blocked.into_iter().for_each(|id| self.queue_retry(id)),
@@ -180,13 +191,16 @@ impl Server {
         let (links, left_out) = group.into_chain(limits, 1 + room);
         (commits.last_number, commits.in_flight) = (commits.last_number + 1, commits.in_flight + 1);
         commits.later_links += links.len() - 1;
-        let (number, may_be_level_three) = (commits.last_number, commits.level_three_from <= self.now);
-        let (mut keys, mut sent, mut batches, mut last_bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let (number, may_be_level_three) =
+            (commits.last_number, commits.level_three_from <= self.now);
+        let (mut keys, mut sent, mut batches, mut last_bytes) =
+            (Vec::new(), Vec::new(), Vec::new(), 0);
         for Link { set, members } in links {
             commits.changing.extend(set.write_set().map(|key| (xxh3_64(key), number)));
             keys.extend(set.accesses().map(|(key, is_changed)| (key.clone(), is_changed)));
-            let dates =
-                set.times_to_live().map(|(key, ttl)| (key.clone(), unix_ms.saturating_add(millis(ttl))));
+            let dates = set
+                .times_to_live()
+                .map(|(key, ttl)| (key.clone(), unix_ms.saturating_add(millis(ttl))));
             sent.push(SentLink { attempts: members, expiry_dates: dates.collect() });
             last_bytes = set.max_batch_bytes(limits);
             batches.push(set.into_operations(limits, may_be_level_three.then_some(revision)));
@@ -202,22 +216,22 @@ impl Server {
             && commits.is_priority_within(sent.iter().flat_map(|link| &link.attempts))
         {
             let end = self.reservations.end_if(|end: &Op| {
-                ops.len() < MAX_OPERATIONS && last_bytes + end.key().len() + OPERATION <= limits.max_batch()
+                ops.len() < MAX_OPERATIONS
+                    && last_bytes + end.key().len() + OPERATION <= limits.max_batch()
             });
             ends_reservation = end.is_some();
             ops.extend(end);
         }
-        let commit = Commit { number, links: sent, left_out, keys, may_be_level_three, ends_reservation };
+        let commit =
+            Commit { number, links: sent, left_out, keys, may_be_level_three, ends_reservation };
         self.ask_chain(batches.into_iter().map(Batch::from).collect(), InFlight::Commit(commit));
     }
 
     /// Handles the results of commits up to a revision.
     pub(super) fn finish_commits(&mut self, up_to: u64) {
-        while let Some((commit, results)) = self
-            .commits
-            .finished
-            .pop_front_if(|(_, results)| results.iter().flatten().all(|result| result.revision <= up_to))
-        {
+        while let Some((commit, results)) = self.commits.finished.pop_front_if(|(_, results)| {
+            results.iter().flatten().all(|result| result.revision <= up_to)
+        }) {
             self.finish_commit(commit, &results);
         }
     }
@@ -231,13 +245,15 @@ impl Server {
                 self.commits.changing.remove(&xxh3_64(key));
             }
         }
-        if commit.ends_reservation && !matches!(results.last(), Some(Ok(BatchResult { applied: true, .. }))) {
+        if commit.ends_reservation
+            && !matches!(results.last(), Some(Ok(BatchResult { applied: true, .. })))
+        {
             self.reservations.keep();
         }
         let (mut fates, mut has_error) = (Vec::new(), false);
         for (position, (mut link, result)) in links.into_iter().zip(results).enumerate() {
-            let is_shared =
-                position > 0 || link.attempts.iter().map(|attempt| attempt.requests.len()).sum::<usize>() > 1;
+            let is_shared = position > 0
+                || link.attempts.iter().map(|attempt| attempt.requests.len()).sum::<usize>() > 1;
             let fate = match result {
                 Ok(BatchResult { applied: true, revision, .. }) => {
                     self.note_applied(&mut link, *revision);
@@ -258,7 +274,9 @@ impl Server {
             has_error |= result.is_err();
             link.attempts.into_iter().for_each(|attempt| add_fate(&mut fates, attempt, fate));
         }
-        left_out.into_iter().for_each(|attempt| add_fate(&mut fates, attempt, Fate::Retried(Retry::Plain)));
+        left_out
+            .into_iter()
+            .for_each(|attempt| add_fate(&mut fates, attempt, Fate::Retried(Retry::Plain)));
         // Without a majority, a view fails with `TRYAGAIN`, and a commit with `UNKNOWN`.
         let needs_majority = results.iter().any(|result| matches!(result, Err(Error::Unknown(_))));
         self.meet_fates(fates, &keys, needs_majority);
@@ -276,13 +294,23 @@ impl Server {
         for attempt in link.attempts.iter().filter(|attempt| attempt.has_flushed) {
             if let Some(connection) = self.connections.get(&attempt.client) {
                 let caller = connection.session.describe();
-                super::callers::log_flush(&self.shared.settings.node, &caller, revision - 1, Some(revision));
+                super::callers::log_flush(
+                    &self.shared.settings.node,
+                    &caller,
+                    revision - 1,
+                    Some(revision),
+                );
             }
         }
     }
 
     /// Replies to the requests of a chain, or lets them run again.
-    fn meet_fates(&mut self, fates: Vec<(Attempt, Fate<'_>)>, keys: &[(Bytes, bool)], needs_majority: bool) {
+    fn meet_fates(
+        &mut self,
+        fates: Vec<(Attempt, Fate<'_>)>,
+        keys: &[(Bytes, bool)],
+        needs_majority: bool,
+    ) {
         let mut last_applied = None;
         for (attempt, fate) in fates {
             let id = attempt.client;
@@ -299,8 +327,9 @@ impl Server {
                 Fate::Retried(Retry::Conflict) => self.on_conflict(attempt, keys),
                 Fate::Retried(retry) => {
                     // More requests would probably be left out again, and have run in vain.
-                    let applied =
-                        last_applied.filter(|(client, _)| *client == id).map_or(0, |(_, count)| count);
+                    let applied = last_applied
+                        .filter(|(client, _)| *client == id)
+                        .map_or(0, |(_, count)| count);
                     connection.max_pipelined = applied + 1;
                     if let Retry::Alone = retry {
                         (connection.retries.commits_alone, connection.max_pipelined) = (true, 1);
@@ -324,10 +353,15 @@ impl Server {
     }
 
     fn run_again(&mut self, id: ClientId, needs_majority: bool) {
-        if needs_majority { self.queues.push(Queue::Update, id, self.now) } else { self.queue_retry(id) }
+        if needs_majority {
+            self.queues.push(Queue::Update, id, self.now)
+        } else {
+            self.queue_retry(id)
+        }
     }
 
-    /// Puts the requests of an attempt back and returns their client, or refuses a single request whose time is over.
+    /// Puts the requests of an attempt back and returns their client, or refuses a single request
+    /// whose time is over.
     fn retry_or_fail(&mut self, attempt: Attempt) -> Option<ClientId> {
         let (id, connection) = (attempt.client, self.connections.get_mut(&attempt.client)?);
         if *connection.retries.deadline.get_or_insert(self.now + self.timeout) <= self.now {
@@ -382,7 +416,8 @@ impl Server {
     pub(super) fn end_retries(&mut self, id: ClientId) {
         self.end_priority(id);
         if let Some(connection) = self.connections.get_mut(&id) {
-            connection.retries = Retries { revision: connection.retries.revision, ..Retries::default() };
+            connection.retries =
+                Retries { revision: connection.retries.revision, ..Retries::default() };
         }
     }
 
@@ -398,7 +433,8 @@ impl Server {
                 // The replies to the commands of the server are still null.
                 for (words, reply) in multi.commands.iter().zip(replies) {
                     if *reply == Reply::Null
-                        && let Ok(Run::Server(command)) = table::of(&words).map(|command| command.run)
+                        && let Ok(Run::Server(command)) =
+                            table::of(&words).map(|command| command.run)
                     {
                         *reply = self.server_command(client, command, &words);
                     }
@@ -415,9 +451,15 @@ impl Server {
     fn fail(&mut self, attempt: Attempt, why: &Failure) {
         self.end_retries(attempt.client);
         if let Some(connection) = self.connections.get_mut(&attempt.client) {
-            attempt.requests.iter().for_each(|(request, _)| connection.count_committed(request, true));
+            attempt
+                .requests
+                .iter()
+                .for_each(|(request, _)| connection.count_committed(request, true));
         }
-        attempt.requests.iter().for_each(|_| self.finish(attempt.client, &Reply::Error(why.clone())));
+        attempt
+            .requests
+            .iter()
+            .for_each(|_| self.finish(attempt.client, &Reply::Error(why.clone())));
         self.set_idle(attempt.client);
     }
 }

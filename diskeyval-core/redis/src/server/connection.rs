@@ -13,11 +13,12 @@ use super::timings::Timings;
 use crate::commands::{Multi, SMALL_REPLY};
 use crate::protocol::{Bounds, Failure, PART, Parser, ProtocolError, Reply, Unwritten, Words};
 
-/// Each client may have so many bytes of unread replies, and of requests that wait, even while the buffers are full.
+/// Each client may have so many bytes of unread replies, and of requests that wait, even while the
+/// buffers are full.
 pub(crate) const SHARE: usize = SMALL_REPLY;
 
-/// The limit of both for a client that sends and does not read. Many libraries send a whole pipeline before they read the first reply,
-/// and would wait for ever.
+/// The limit of both for a client that sends and does not read. Many libraries send a whole
+/// pipeline before they read the first reply, and would wait for ever.
 pub(crate) const MAX_KEPT: usize = 32 << 20;
 
 #[derive(Debug)]
@@ -28,7 +29,8 @@ pub(super) struct Connection {
     pub(super) waiting: VecDeque<Request>,
     /// How many bytes the client has sent so far.
     pub(super) received: u64,
-    /// How many it had sent when a majority was last asked for a view. Only those requests may use that view, or a later one.
+    /// How many it had sent when a majority was last asked for a view. Only those requests may use
+    /// that view, or a later one.
     pub(super) confirmed: u64,
     pub(super) unread: BytesMut,
     /// What follows `unread`. The next request waits for it.
@@ -51,7 +53,8 @@ pub(super) struct Connection {
     pub(super) last_delivery: u64,
     /// The memory that the connection took when it was last measured.
     pub(super) memory: usize,
-    /// Since when that memory has [waited for the client](Connection::waits_for_client), without a byte of progress.
+    /// Since when that memory has [waited for the client](Connection::waits_for_client), without a
+    /// byte of progress.
     pub(super) stalled_since: Option<Instant>,
     pub(super) tally: Tally,
     pub(super) timings: Timings,
@@ -87,7 +90,8 @@ pub(super) struct Retries {
     pub(super) commits_alone: bool,
     /// The request is a long one.
     pub(super) needs_thread: bool,
-    /// A key of the request that so many others have changed on the last view that their commit had no room for it.
+    /// A key of the request that so many others have changed on the last view that their commit had
+    /// no room for it.
     pub(super) crowded_key: Option<Bytes>,
     /// The revision of the view of the last attempt.
     pub(super) revision: u64,
@@ -121,7 +125,11 @@ impl Connection {
 
     /// Removes and returns the next request, if it has arrived.
     pub(super) fn take(&mut self, max_batch: usize) -> Option<Request> {
-        let bounds = if self.session.is_authenticated { Bounds::of(max_batch) } else { Bounds::BEFORE_LOGIN };
+        let bounds = if self.session.is_authenticated {
+            Bounds::of(max_batch)
+        } else {
+            Bounds::BEFORE_LOGIN
+        };
         self.waiting.pop_front().or_else(|| {
             let request = match self.parser.next(bounds) {
                 Ok(request) => request?.map_or_else(Request::Refused, Request::Command),
@@ -132,14 +140,17 @@ impl Connection {
         })
     }
 
-    /// Removes and returns the next request if it fits, and had arrived when the present view was asked for.
+    /// Removes and returns the next request if it fits, and had arrived when the present view was
+    /// asked for.
     pub(super) fn take_confirmed(
         &mut self,
         max_batch: usize,
         fits: impl FnOnce(&Session, &Request) -> bool,
     ) -> Option<Request> {
         let request = self.take(max_batch)?;
-        if self.received - self.parser.len() as u64 <= self.confirmed && fits(&self.session, &request) {
+        if self.received - self.parser.len() as u64 <= self.confirmed
+            && fits(&self.session, &request)
+        {
             return Some(request);
         }
         self.waiting.push_front(request);
@@ -215,16 +226,18 @@ impl Connection {
         self.activity == Activity::Idle
     }
 
-    /// Returns `true` if the connection holds more than its share, and only the client can free that: by reading, or by sending
-    /// the rest of a request or of a transaction.
+    /// Returns `true` if the connection holds more than its share, and only the client can free
+    /// that: by reading, or by sending the rest of a request or of a transaction.
     pub(super) fn waits_for_client(&self) -> bool {
         let unfinished = if self.parser.lacks_bytes() { self.parser.len() } else { 0 };
-        self.unread.len() > SHARE || (self.is_idle() && unfinished + self.session.transaction_bytes() > SHARE)
+        self.unread.len() > SHARE
+            || (self.is_idle() && unfinished + self.session.transaction_bytes() > SHARE)
     }
 
     /// Returns `true` if the memory of the connection has waited for its client for too long.
     pub(super) fn is_stalled(&self, now: Instant) -> bool {
-        !self.was_aborted && self.stalled_since.is_some_and(|since| since + super::MAX_BLOCKED <= now)
+        !self.was_aborted
+            && self.stalled_since.is_some_and(|since| since + super::MAX_BLOCKED <= now)
     }
 
     /// Returns whether the client has to read before there are more replies.
@@ -233,9 +246,12 @@ impl Connection {
         self.unread.len() > if is_blocked { MAX_KEPT } else { SHARE }
     }
 
-    /// Returns whether the client is to be read. `has_room`: there is memory for more than its share.
+    /// Returns whether the client is to be read. `has_room`: there is memory for more than its
+    /// share.
     pub(super) fn wants_input(&self, has_room: bool) -> bool {
         let most = if has_room && self.unread.len() > SHARE { MAX_KEPT } else { SHARE };
-        !self.is_closing && !self.has_input_ended && (self.parser.lacks_bytes() || self.parser.len() < most)
+        !self.is_closing
+            && !self.has_input_ended
+            && (self.parser.lacks_bytes() || self.parser.len() < most)
     }
 }

@@ -14,7 +14,9 @@ use super::subscriptions::MAX_CHANGES;
 use super::views::Queue;
 use super::{BUFFERS_FULL, Server};
 use crate::ClientId;
-use crate::commands::{Command, Run, ServerCommand, Shared, effort, queued_size, sentinel_info, table};
+use crate::commands::{
+    Command, Run, ServerCommand, Shared, effort, queued_size, sentinel_info, table,
+};
 use crate::protocol::{Failure, Outcome, PART, Reply, Words};
 
 /// What writing a reply with short items takes.
@@ -33,7 +35,8 @@ enum Next {
     Close(Option<Reply>),
 }
 
-/// Returns `true` for a line of an HTTP request. Any web page can have a browser send one, with commands after it.
+/// Returns `true` for a line of an HTTP request. Any web page can have a browser send one, with
+/// commands after it.
 fn is_http(word: &[u8]) -> bool {
     word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
 }
@@ -52,14 +55,17 @@ impl Server {
             if !self.serve(id) {
                 return true;
             }
-            steps = steps.saturating_add(self.shared.effort.steps()).saturating_add(effort::COMMAND);
+            steps =
+                steps.saturating_add(self.shared.effort.steps()).saturating_add(effort::COMMAND);
         }
         false
     }
 
-    /// Goes on with the last request of a client, or begins with the next. Returns whether there may be more to do.
+    /// Goes on with the last request of a client, or begins with the next. Returns whether there
+    /// may be more to do.
     fn serve(&mut self, id: ClientId) -> bool {
-        let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
+        let Some(connection) =
+            self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
         else {
             return false;
         };
@@ -86,7 +92,9 @@ impl Server {
             connection.take(self.shared.settings.limits().max_batch())
         };
         let next = match request {
-            None if is_idle && (connection.has_to_leave || connection.has_input_ended) => Next::Close(None),
+            None if is_idle && (connection.has_to_leave || connection.has_input_ended) => {
+                Next::Close(None)
+            }
             None => return false,
             Some(Request::Command(words)) if !is_http(&words[0]) => self.dispatch(id, words),
             Some(request) if !is_idle => Next::Later(request),
@@ -128,12 +136,13 @@ impl Server {
         let command = table::of(&words);
         let known = command.as_ref().ok().copied();
         session.last = (known.map_or("NULL", |command| command.name), self.shared.unix_ms);
-        let command =
-            match command.and_then(|command| session.check(command, &words, limits).map(|()| command)) {
-                Ok(command) => command,
-                Err(_) if !is_idle => return Next::Later(Request::Command(words)),
-                Err(why) => return refusal(session, known, why),
-            };
+        let command = match command
+            .and_then(|command| session.check(command, &words, limits).map(|()| command))
+        {
+            Ok(command) => command,
+            Err(_) if !is_idle => return Next::Later(Request::Command(words)),
+            Err(why) => return refusal(session, known, why),
+        };
         let queue = match command.run {
             Run::Write(write) if session.queued.is_none() => {
                 let resolved = session.caller.resolve(command, &words);
@@ -147,17 +156,21 @@ impl Server {
             _ if !is_idle => return Next::Later(Request::Command(words)),
             Run::Server(ServerCommand::Quit) => return Next::Close(Some(Reply::OK)),
             Run::Server(ServerCommand::Exec) => {
-                return session
-                    .exec()
-                    .map_or_else(Next::Reply, |multi| Next::View(Queue::Update, Request::Multi(multi)));
+                return session.exec().map_or_else(Next::Reply, |multi| {
+                    Next::View(Queue::Update, Request::Multi(multi))
+                });
             }
-            Run::Server(own @ (ServerCommand::Multi | ServerCommand::Discard | ServerCommand::Reset)) => {
+            Run::Server(
+                own @ (ServerCommand::Multi | ServerCommand::Discard | ServerCommand::Reset),
+            ) => {
                 return Next::Reply(self.server_command(id, own, &words));
             }
             _ if session.queued.is_some() => {
                 return enqueue(session, command, &words, &mut self.shared, are_buffers_full);
             }
-            Run::Local(_) if command.name == "ping" && session.only_listens() && words.len() <= 2 => {
+            Run::Local(_)
+                if command.name == "ping" && session.only_listens() && words.len() <= 2 =>
+            {
                 let text = words.get(1).cloned().unwrap_or_default();
                 return Next::Reply(Reply::Array(vec![Reply::bulk("pong"), Reply::Bulk(text)]));
             }
@@ -178,7 +191,9 @@ impl Server {
                     "TRYAGAIN this node reaches no majority".into(),
                 ));
             }
-            Run::Info(_) | Run::Server(ServerCommand::Watch | ServerCommand::Sentinel) => Queue::Linearizable,
+            Run::Info(_) | Run::Server(ServerCommand::Watch | ServerCommand::Sentinel) => {
+                Queue::Linearizable
+            }
             Run::Server(ServerCommand::Unsubscribe) => {
                 return Next::Reply(self.unsubscribe(id, &words, MAX_CHANGES));
             }
@@ -193,11 +208,21 @@ impl Server {
     }
 
     /// Carries out a command that concerns connections and no keys.
-    pub(super) fn server_command(&mut self, id: ClientId, command: ServerCommand, words: &[Bytes]) -> Reply {
+    pub(super) fn server_command(
+        &mut self,
+        id: ClientId,
+        command: ServerCommand,
+        words: &[Bytes],
+    ) -> Reply {
         self.try_server_command(id, command, words).unwrap_or_else(Reply::Error)
     }
 
-    fn try_server_command(&mut self, id: ClientId, command: ServerCommand, words: &[Bytes]) -> Outcome {
+    fn try_server_command(
+        &mut self,
+        id: ClientId,
+        command: ServerCommand,
+        words: &[Bytes],
+    ) -> Outcome {
         let Some(connection) = self.connections.get_mut(&id) else { return Ok(Reply::Null) };
         let (session, settings) = (&mut connection.session, &self.shared.settings);
         match command {
@@ -207,7 +232,8 @@ impl Server {
             ServerCommand::Discard => session.discard(),
             ServerCommand::Unwatch => Ok(session.unwatch()),
             ServerCommand::ReadOnly | ServerCommand::ReadWrite => {
-                session.read = if command == ServerCommand::ReadOnly { Read::Local } else { settings.read };
+                session.read =
+                    if command == ServerCommand::ReadOnly { Read::Local } else { settings.read };
                 Ok(Reply::OK)
             }
             ServerCommand::Reset => Ok(self.reset(id)),
@@ -226,7 +252,8 @@ impl Server {
     fn reset(&mut self, id: ClientId) -> Reply {
         self.unsubscribe_all(id);
         if let Some(connection) = self.connections.get_mut(&id) {
-            let Session { endpoints, server_name, since, .. } = core::mem::take(&mut connection.session);
+            let Session { endpoints, server_name, since, .. } =
+                core::mem::take(&mut connection.session);
             connection.session = Session::new(id, endpoints, &self.shared);
             (connection.session.server_name, connection.session.since) = (server_name, since);
         }
@@ -248,7 +275,9 @@ fn enqueue(
         Run::Server(ServerCommand::Watch) => {
             return Next::Reply(Reply::Error("ERR WATCH inside MULTI is not allowed".into()));
         }
-        Run::Server(ServerCommand::Subscribe) => Err("ERR Command not allowed inside a transaction".into()),
+        Run::Server(ServerCommand::Subscribe) => {
+            Err("ERR Command not allowed inside a transaction".into())
+        }
         _ if lacks_room => Err(BUFFERS_FULL.into()),
         Run::Server(_) => session.enqueue(words, steps_of(words, shared.clients), &shared.settings),
         _ => session.enqueue(words, 0, &shared.settings),

@@ -33,7 +33,12 @@ pub(super) fn is_cut_off(error: &Error) -> bool {
         error,
         Error::Unknown(_)
             | Error::Refused(
-                NoQuorum { .. } | NotAdmitted { .. } | Blocked { .. } | Damaged(_) | Halted(_) | Stopped
+                NoQuorum { .. }
+                    | NotAdmitted { .. }
+                    | Blocked { .. }
+                    | Damaged(_)
+                    | Halted(_)
+                    | Stopped
             )
     )
 }
@@ -108,7 +113,8 @@ mod tests {
             Refusal::NotApplied { why: why() },
             Refusal::ByNode { why: why(), is_temporary: false },
         ];
-        let table = elsewhere_or_later.into_iter().map(|refusal| (refusal.into(), "TRYAGAIN refused: "));
+        let table =
+            elsewhere_or_later.into_iter().map(|refusal| (refusal.into(), "TRYAGAIN refused: "));
         let table = table.chain(never.into_iter().map(|refusal| (refusal.into(), "ERR refused: ")));
         for (error, start) in table.chain([(Error::Unknown(Doubt::Stopped), "UNKNOWN unknown: ")]) {
             assert!(reply_text(&error).starts_with(start), "{error:?}");

@@ -41,11 +41,16 @@ pub struct JobResult {
 impl Job {
     /// Carries out the request. This may take up to ten seconds.
     pub fn run(self) -> JobResult {
-        let (Job { request, caller, mut shared, view, room }, none) = (self, Uncommitted::default());
-        let mut call =
-            Call::new(Transaction::new(&view, &none, shared.settings.limits()), &mut shared, caller, room);
-        let reply =
-            pipeline::run(&mut call, &request).expect("the request has its own transaction and thread");
+        let (Job { request, caller, mut shared, view, room }, none) =
+            (self, Uncommitted::default());
+        let mut call = Call::new(
+            Transaction::new(&view, &none, shared.settings.limits()),
+            &mut shared,
+            caller,
+            room,
+        );
+        let reply = pipeline::run(&mut call, &request)
+            .expect("the request has its own transaction and thread");
         let attempt = Attempt {
             client: call.caller.id,
             requests: vec![(request, reply)],
@@ -56,7 +61,14 @@ impl Job {
         let set = call.keys.finish();
         let cache_updates = shared.updates_of_job.unwrap_or_default();
         let Shared { has_lacked_room, unix_ms, .. } = shared;
-        JobResult { attempt, set, cache_updates, has_lacked_room, revision: view.revision(), unix_ms }
+        JobResult {
+            attempt,
+            set,
+            cache_updates,
+            has_lacked_room,
+            revision: view.revision(),
+            unix_ms,
+        }
     }
 }
 
@@ -115,8 +127,10 @@ impl Server {
             result.map(|result| *result)
         else {
             self.end_retries(id);
-            return self
-                .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long request".into()));
+            return self.finish(
+                id,
+                &Reply::Error("TRYAGAIN the node has no thread for a long request".into()),
+            );
         };
         self.shared.has_lacked_room |= has_lacked_room;
         if self.connections.get(&id).is_none_or(|connection| connection.is_closing) {

@@ -1,7 +1,8 @@
 //! Lists of keys in a `MULTI` block that writes.
 //!
-//! No condition of a commit covers a list, so others can add or delete keys between the view and the commit. What the block writes does
-//! not depend on its lists. So they are made again after the commit, from the view and the updates up to that commit.
+//! No condition of a commit covers a list, so others can add or delete keys between the view and
+//! the commit. What the block writes does not depend on its lists. So they are made again after the
+//! commit, from the view and the updates up to that commit.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -16,7 +17,8 @@ use crate::commands::{Call, Multi, Postponed};
 use crate::protocol::Reply;
 use crate::transaction::{Transaction, Uncommitted};
 
-const UNKNOWN_KEYS: &str = "ERR the transaction has taken effect, but its keys cannot be listed any more: list them in a later request";
+const UNKNOWN_KEYS: &str = "ERR the transaction has taken effect, but its keys cannot be listed \
+                            any more: list them in a later request";
 
 /// The lists of a block.
 #[derive(Debug)]
@@ -32,11 +34,17 @@ pub(super) struct Listings {
 }
 
 impl Listings {
-    /// Returns those of the block that has just run, if it needs a commit. A flush is not isolated, and nor are the lists beside it.
+    /// Returns those of the block that has just run, if it needs a commit. A flush is not isolated,
+    /// and nor are the lists beside it.
     pub(super) fn of(call: &mut Call<'_>) -> Option<Box<Listings>> {
         let places = core::mem::take(&mut call.listing_places);
         (!places.is_empty() && call.keys.needs_commit() && !call.has_flushed).then(|| {
-            Box::new(Listings { places, view: call.keys.view.clone(), is_outdated: false, committed_at: 0 })
+            Box::new(Listings {
+                places,
+                view: call.keys.view.clone(),
+                is_outdated: false,
+                committed_at: 0,
+            })
         })
     }
 }
@@ -77,7 +85,8 @@ impl Server {
         self.reply_with_lists(attempt, None);
     }
 
-    /// Returns the reply that a block has on the latest state before its commit. Its changes are dropped.
+    /// Returns the reply that a block has on the latest state before its commit. Its changes are
+    /// dropped.
     fn run_block_again(&mut self, attempt: &Attempt) -> Option<Result<Reply, Postponed>> {
         let (multi, view) = attempt.block_to_list()?;
         let (room, none) = (self.room(), Uncommitted::default());
@@ -86,13 +95,17 @@ impl Server {
         Some(Call::new(keys, &mut self.shared, caller, room).multi(multi))
     }
 
-    /// Replies with the lists of another reply to the same block. Without those, each list becomes an error.
+    /// Replies with the lists of another reply to the same block. Without those, each list becomes
+    /// an error.
     pub(super) fn reply_with_lists(&mut self, mut attempt: Attempt, mut other: Option<Reply>) {
-        if let (Some(listings), [(_, Reply::Array(replies))]) = (&attempt.listings, &mut attempt.requests[..])
+        if let (Some(listings), [(_, Reply::Array(replies))]) =
+            (&attempt.listings, &mut attempt.requests[..])
         {
             for place in &listings.places {
                 replies[*place] = match &mut other {
-                    Some(Reply::Array(others)) => core::mem::replace(&mut others[*place], Reply::Null),
+                    Some(Reply::Array(others)) => {
+                        core::mem::replace(&mut others[*place], Reply::Null)
+                    }
                     _ => Reply::Error(UNKNOWN_KEYS.into()),
                 };
             }

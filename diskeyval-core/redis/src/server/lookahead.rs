@@ -1,5 +1,5 @@
-//! Takes the requests of a pipeline several at a time, and loads their keys into the CPU cache together. In a large state, a search
-//! mostly waits for memory.
+//! Takes the requests of a pipeline several at a time, and loads their keys into the CPU cache
+//! together. In a large state, a search mostly waits for memory.
 
 use alloc::collections::VecDeque;
 
@@ -15,7 +15,8 @@ const MIN_KEYS: usize = 20_000;
 
 #[derive(Default)]
 pub(super) struct Lookahead {
-    /// Requests that may share the present transaction. They come before those that wait in their connection.
+    /// Requests that may share the present transaction. They come before those that wait in their
+    /// connection.
     requests: VecDeque<Request>,
     /// How many requests the transaction has taken.
     taken: usize,

@@ -1,6 +1,8 @@
-//! Checks once a second that the node reaches a majority, and disconnects all clients after five seconds without one.
+//! Checks once a second that the node reaches a majority, and disconnects all clients after five
+//! seconds without one.
 //!
-//! Libraries and load balancers choose another node only when a connection ends. A subscriber would otherwise wait for ever.
+//! Libraries and load balancers choose another node only when a connection ends. A subscriber would
+//! otherwise wait for ever.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -14,7 +16,8 @@ use crate::log::log;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The checks are counted, and not the time. So a pause of this process counts as one second, however long it is.
+/// The checks are counted, and not the time. So a pause of this process counts as one second,
+/// however long it is.
 const MAX_FAILED_CHECKS: u32 = 5;
 
 #[derive(Debug, Default)]
@@ -36,10 +39,13 @@ impl Majority {
 }
 
 impl Server {
-    /// Returns `true` if this process has just been paused for so long that clients have given their requests up. The port then has to
-    /// [disconnect](Server::disconnect) the clients that have left, before any [`work`](Server::work).
+    /// Returns `true` if this process has just been paused for so long that clients have given
+    /// their requests up. The port then has to [disconnect](Server::disconnect) the clients that
+    /// have left, before any [`work`](Server::work).
     pub fn was_paused(&self) -> bool {
-        self.majority.check_at.is_some_and(|due| self.now.since(due) >= CHECK_INTERVAL * MAX_FAILED_CHECKS)
+        self.majority
+            .check_at
+            .is_some_and(|due| self.now.since(due) >= CHECK_INTERVAL * MAX_FAILED_CHECKS)
     }
 
     pub(super) fn majority_due_at(&self) -> Option<Instant> {
@@ -66,11 +72,17 @@ impl Server {
             if !core::mem::replace(&mut majority.is_lost, true) {
                 log!(
                     warn,
-                    "this node has reached no majority for 5 s, and disconnects its Redis clients until it does"
+                    "this node has reached no majority for 5 s, and disconnects its Redis clients \
+                     until it does"
                 );
             }
             self.sentinel.forget_failures();
-            self.connections.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.abort(id));
+            self.connections
+                .keys()
+                .copied()
+                .collect::<Vec<_>>()
+                .into_iter()
+                .for_each(|id| self.abort(id));
         }
         self.majority.unconfirmed += 1;
         self.ask(Ask::View(Read::Linearizable), InFlight::Probe);
@@ -86,8 +98,8 @@ impl Server {
         }
     }
 
-    /// Takes an error of the node. All clients leave after their replies if the node ends, or has lost its majority. The check of each
-    /// second finds that out for idle clients.
+    /// Takes an error of the node. All clients leave after their replies if the node ends, or has
+    /// lost its majority. The check of each second finds that out for idle clients.
     pub(super) fn note_error(&mut self, error: &Error) {
         let is_ending = *error == Error::Refused(Refusal::Stopped);
         if is_ending {

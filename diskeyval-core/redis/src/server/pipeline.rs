@@ -1,7 +1,8 @@
-//! Carries out the next requests of one client on one view, in as few transactions as their keys allow.
+//! Carries out the next requests of one client on one view, in as few transactions as their keys
+//! allow.
 //!
-//! So a pipeline in which reads and writes take turns needs no round trip for each of them. After a conflict, all requests from the
-//! first change on run again, and fewer of them share a view.
+//! So a pipeline in which reads and writes take turns needs no round trip for each of them. After a
+//! conflict, all requests from the first change on run again, and fewer of them share a view.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -20,7 +21,8 @@ use crate::protocol::Reply;
 use crate::transaction::{Limits, MAX_LINKS, ReadWriteSet};
 use diskeyval_proto::internal::ViewExt;
 
-/// Other clients get their turn when edits have copied so many bytes, or when scripts have run for so long.
+/// Other clients get their turn when edits have copied so many bytes, or when scripts have run for
+/// so long.
 const MAX_COPIED: usize = 32 << 20;
 const MAX_SCRIPT_TIME: Duration = Duration::from_millis(5);
 
@@ -67,7 +69,8 @@ pub(super) struct Turn {
     copied: usize,
     steps: usize,
     scripts_began: Option<Instant>,
-    /// Two requests in a row have changed the same key. Each further one gets its own transaction at once, so that none runs twice.
+    /// Two requests in a row have changed the same key. Each further one gets its own transaction
+    /// at once, so that none runs twice.
     is_one_by_one: bool,
 }
 
@@ -82,8 +85,14 @@ pub(super) struct Executed {
     pub(super) postponed: Option<Postponed>,
 }
 
-/// Returns whether a request can share a transaction with others. One that lists keys takes a turn of its own.
-pub(super) fn can_share(session: &Session, request: &Request, may_write: bool, limits: Limits) -> bool {
+/// Returns whether a request can share a transaction with others. One that lists keys takes a turn
+/// of its own.
+pub(super) fn can_share(
+    session: &Session,
+    request: &Request,
+    may_write: bool,
+    limits: Limits,
+) -> bool {
     let Request::Command(words) = request else { return false };
     let Ok(command) = table::of(words) else { return false };
     let fits = match command.run {
@@ -102,7 +111,8 @@ pub(super) fn run(call: &mut Call<'_>, request: &Request) -> Result<Reply, Postp
     }
 }
 
-/// Carries out a request, and those after it that may share its transaction. `may_write`: a majority has confirmed the view.
+/// Carries out a request, and those after it that may share its transaction. `may_write`: a
+/// majority has confirmed the view.
 pub(super) fn execute(
     connection: &mut Connection,
     first: Request,
@@ -157,7 +167,8 @@ pub(super) fn execute(
     }
     ahead.put_back(connection);
     next.into_iter().for_each(|request| connection.waiting.push_front(request));
-    (turn.uncommitted, turn.copied) = (turn.uncommitted + requests.len(), turn.copied + call.keys.copied);
+    (turn.uncommitted, turn.copied) =
+        (turn.uncommitted + requests.len(), turn.copied + call.keys.copied);
     let attempt = Attempt {
         client: call.caller.id,
         requests,

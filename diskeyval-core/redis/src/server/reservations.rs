@@ -1,8 +1,9 @@
 //! Nodes take turns with keys that clients of several nodes change.
 //!
-//! A commit conflicts if another node has changed a key since the view, and the leader would win every such race. So a node that has
-//! lost *reserves* the keys, by a key of its own in the store. No node commits while an older reservation than its own has one of the
-//! keys. A reservation ends with the next commit of its node, or when its time is over.
+//! A commit conflicts if another node has changed a key since the view, and the leader would win
+//! every such race. So a node that has lost *reserves* the keys, by a key of its own in the store.
+//! No node commits while an older reservation than its own has one of the keys. A reservation ends
+//! with the next commit of its node, or when its time is over.
 //!
 //! Reservations only decide who goes next. Every commit still checks its read set.
 
@@ -19,7 +20,8 @@ use super::views::Queue;
 use super::{Ask, InFlight, Server};
 use crate::ClientId;
 
-/// The prefix of the keys of reservations. The id of a node follows, and the value is a [`KeyFilter`].
+/// The prefix of the keys of reservations. The id of a node follows, and the value is a
+/// [`KeyFilter`].
 const RESERVATIONS: &str = "__redis__/claim/";
 
 /// For how long after a reservation the blind writes of its keys take turns, too.
@@ -73,7 +75,8 @@ pub(super) struct Reservations {
     /// Whether a request about the turn is in flight, and when the next one is due.
     pub(super) is_asking: bool,
     ask_at: Instant,
-    /// Until when the reservations of others are ignored. While the cluster takes no writes, none expires.
+    /// Until when the reservations of others are ignored. While the cluster takes no writes, none
+    /// expires.
     ignored_until: Instant,
 }
 
@@ -125,7 +128,11 @@ impl Reservations {
     }
 
     /// Returns `true` if another node comes first with one of these keys.
-    pub(super) fn must_wait<'k>(&self, keys: impl Iterator<Item = &'k Bytes>, now: Instant) -> bool {
+    pub(super) fn must_wait<'k>(
+        &self,
+        keys: impl Iterator<Item = &'k Bytes>,
+        now: Instant,
+    ) -> bool {
         self.ignored_until <= now
             && self.of_others.is_some_and(|reserved| KeyFilter::of(keys).overlaps(&reserved))
     }
@@ -143,7 +150,8 @@ impl Reservations {
         (!self.waiting.is_empty() && !self.is_asking).then_some(self.ask_at)
     }
 
-    /// Returns the operation that ends the reservation of this node, if no client waits and a batch has room for it.
+    /// Returns the operation that ends the reservation of this node, if no client waits and a batch
+    /// has room for it.
     pub(super) fn end_if(&mut self, has_room: impl FnOnce(&Op) -> bool) -> Option<Op> {
         let end = (self.has_own && self.waiting.is_empty())
             .then(|| Op::delete(self.own_key.clone()))
@@ -159,14 +167,16 @@ impl Reservations {
 }
 
 impl Server {
-    /// Makes the reservation for the clients that wait, asks whether it is their turn, or ends a reservation that nobody needs.
+    /// Makes the reservation for the clients that wait, asks whether it is their turn, or ends a
+    /// reservation that nobody needs.
     pub(super) fn reserve(&mut self) {
         let reservations = &mut self.reservations;
         if reservations.is_asking {
             return;
         }
         let (ask, purpose) = if reservations.waiting.is_empty() {
-            let is_needed = self.queues.is_used(Queue::Retry) || !self.commits.is_priority_within([]);
+            let is_needed =
+                self.queues.is_used(Queue::Retry) || !self.commits.is_priority_within([]);
             let Some(end) = reservations.end_if(|_| !is_needed) else { return };
             (Ask::Batch(end.into()), InFlight::Reservation)
         } else if self.now < reservations.ask_at {
@@ -186,7 +196,8 @@ impl Server {
         self.ask(ask, purpose);
     }
 
-    /// Lets the waiting clients go on if no other node comes first. Without a view, they ask for one themselves, and get its error.
+    /// Lets the waiting clients go on if no other node comes first. Without a view, they ask for
+    /// one themselves, and get its error.
     pub(super) fn on_turn(&mut self, view: Option<View>) {
         let reservations = &mut self.reservations;
         reservations.is_asking = false;

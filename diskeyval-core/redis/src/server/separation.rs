@@ -1,7 +1,9 @@
-//! Keeps the blind writes of one key in different batches, since a batch has one update for each key.
+//! Keeps the blind writes of one key in different batches, since a batch has one update for each
+//! key.
 //!
-//! The writes of different clients may commit in any order, so their batches are sent side by side. Those of one client must keep their
-//! order, so their batches form a chain (`transaction/chain.rs`).
+//! The writes of different clients may commit in any order, so their batches are sent side by side.
+//! Those of one client must keep their order, so their batches form a chain
+//! (`transaction/chain.rs`).
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -15,7 +17,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::ClientId;
 use crate::transaction::PREDECESSOR;
 
-/// What an operation does to its key. Of several that create a key, or of several that delete it, only the first has an effect.
+/// What an operation does to its key. Of several that create a key, or of several that delete it,
+/// only the first has an effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Creates,
@@ -29,7 +32,8 @@ impl Kind {
     }
 }
 
-/// The hash of the key of an operation, and its kind. Keys with the same hash are only kept apart needlessly.
+/// The hash of the key of an operation, and its kind. Keys with the same hash are only kept apart
+/// needlessly.
 type Written = (u64, Kind);
 
 fn written(op: &Op) -> Written {
@@ -66,16 +70,19 @@ pub(super) struct Separation {
     pub(super) are_chained: Vec<bool>,
 }
 
-/// Assigns requests to batches. Each comes with its client and the number of its operations. All requests of a client stay together.
+/// Assigns requests to batches. Each comes with its client and the number of its operations. All
+/// requests of a client stay together.
 ///
 /// Returns `None` if no key repeats.
-pub(super) fn separate(requests: impl Iterator<Item = (ClientId, usize)>, ops: &[Op]) -> Option<Separation> {
+pub(super) fn separate(
+    requests: impl Iterator<Item = (ClientId, usize)>,
+    ops: &[Op],
+) -> Option<Separation> {
     let (all, mut keys): (Vec<Written>, _) = (ops.iter().map(written).collect(), Keys::default());
     keys.0.reserve(all.len());
-    if all
-        .iter()
-        .all(|(key, kind)| keys.0.insert(*key, *kind).is_none_or(|earlier| kind.may_share_with(earlier)))
-    {
+    if all.iter().all(|(key, kind)| {
+        keys.0.insert(*key, *kind).is_none_or(|earlier| kind.may_share_with(earlier))
+    }) {
         return None;
     }
     let mut end = 0;
@@ -89,15 +96,18 @@ pub(super) fn separate(requests: impl Iterator<Item = (ClientId, usize)>, ops: &
     let mut separation = Separation { batch_of: vec![0; requests.len()], are_chained: Vec::new() };
     // The batches that clients share, and for each key the last of them that has it.
     let mut shared = Vec::new();
-    let mut last =
-        HashMap::<u64, (usize, Kind), BuildIdHasher>::with_capacity_and_hasher(all.len(), Default::default());
+    let mut last = HashMap::<u64, (usize, Kind), BuildIdHasher>::with_capacity_and_hasher(
+        all.len(),
+        Default::default(),
+    );
     for of_client in requests.chunk_by(|one, next| one.0 == next.0) {
         let writes = || of_client.iter().map(|(.., range)| &all[range.clone()]);
         keys.0.clear();
         let batch = if writes().all(|request| keys.admit(request)) {
             let first_free = |(key, kind): &Written| {
-                last.get(key)
-                    .map_or(0, |(layer, earlier)| layer + usize::from(!kind.may_share_with(*earlier)))
+                last.get(key).map_or(0, |(layer, earlier)| {
+                    layer + usize::from(!kind.may_share_with(*earlier))
+                })
             };
             let layer = writes().flatten().map(first_free).max().unwrap_or(0);
             last.extend(writes().flatten().map(|(key, kind)| (*key, (layer, *kind))));
@@ -120,9 +130,11 @@ impl Separation {
     }
 }
 
-/// Returns the first links of a chain, each with the number of its requests. `requests` has the number of operations of each.
+/// Returns the first links of a chain, each with the number of its requests. `requests` has the
+/// number of operations of each.
 ///
-/// Each link but the first begins with a check, which fails unless the link before has written a key and nobody else since.
+/// Each link but the first begins with a check, which fails unless the link before has written a
+/// key and nobody else since.
 pub(super) fn chain(
     requests: impl Iterator<Item = usize>,
     ops: Vec<Op>,
@@ -148,7 +160,8 @@ pub(super) fn chain(
     links.into_iter().map(|(ops, requests)| (Batch::from(ops).independent(), requests)).collect()
 }
 
-/// Returns the check of the key that a link is most likely to leave with its revision, or `None` if the link only deletes.
+/// Returns the check of the key that a link is most likely to leave with its revision, or `None` if
+/// the link only deletes.
 fn check_after(link: &[Op]) -> Option<Op> {
     let ranked = link.iter().filter_map(|op| match op.action() {
         Action::Set(..) if op.condition().is_none() => Some((2, op)),

@@ -1,4 +1,5 @@
-//! What a client has chosen on its connection: its user, its protocol, its `MULTI` block and its subscriptions.
+//! What a client has chosen on its connection: its user, its protocol, its `MULTI` block and its
+//! subscriptions.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -42,8 +43,8 @@ const OF_SENTINEL: [&str; 15] = [
 /// The longest name of a client, in bytes.
 const MAX_NAME: usize = 4 << 10;
 
-/// A `MULTI` block can be so many times as large as a commit. It repeats keys and commands, and a commit does
-/// not.
+/// A `MULTI` block can be so many times as large as a commit. It repeats keys and commands, and a
+/// commit does not.
 const COMMITS_PER_BLOCK: usize = 4;
 
 /// The steps of the commands of a block that run after its commit. No other thread can take those.
@@ -99,7 +100,8 @@ struct Watches {
     /// They are sorted.
     keys: Vec<WatchedKey>,
     bytes: usize,
-    /// The reply to the next `EXEC`, if a `WATCH` was refused. Programs do not expect that, and would go on without their guard.
+    /// The reply to the next `EXEC`, if a `WATCH` was refused. Programs do not expect that, and
+    /// would go on without their guard.
     refusal: Option<Reply>,
 }
 
@@ -124,13 +126,19 @@ impl Session {
         !self.subscriptions.is_empty()
     }
 
-    /// Returns `true` if the client can only subscribe and unsubscribe, as in version 2 of the protocol.
+    /// Returns `true` if the client can only subscribe and unsubscribe, as in version 2 of the
+    /// protocol.
     pub(super) fn only_listens(&self) -> bool {
         self.is_subscribed() && self.version == Version::Two
     }
 
     /// Checks that the client may use a command now.
-    pub(super) fn check(&self, command: &Command, words: &[Bytes], limits: Limits) -> Result<(), Failure> {
+    pub(super) fn check(
+        &self,
+        command: &Command,
+        words: &[Bytes],
+        limits: Limits,
+    ) -> Result<(), Failure> {
         let name = command.name;
         if self.endpoints.is_sentinel && !OF_SENTINEL.contains(&name) {
             return Err(unknown_command(words));
@@ -138,8 +146,15 @@ impl Session {
         if !self.is_authenticated && !["auth", "hello", "quit", "reset"].contains(&name) {
             return Err("NOAUTH Authentication required.".into());
         }
-        if self.only_listens() && !name.ends_with("subscribe") && !["ping", "quit", "reset"].contains(&name) {
-            return Err(format!("ERR Can't execute '{name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context").into());
+        if self.only_listens()
+            && !name.ends_with("subscribe")
+            && !["ping", "quit", "reset"].contains(&name)
+        {
+            return Err(format!(
+                "ERR Can't execute '{name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT \
+                 / RESET are allowed in this context"
+            )
+            .into());
         }
         self.caller.admit(command, words, limits)
     }
@@ -148,12 +163,15 @@ impl Session {
         if name.len() > MAX_NAME {
             let len = name.len();
             return Err(format!(
-                "ERR the client name has {len} bytes, and the limit is {MAX_NAME}: choose a shorter one"
+                "ERR the client name has {len} bytes, and the limit is {MAX_NAME}: choose a \
+                 shorter one"
             )
             .into());
         }
         if !name.iter().all(u8::is_ascii_graphic) {
-            return Err("ERR Client names cannot contain spaces, newlines or special characters.".into());
+            return Err(
+                "ERR Client names cannot contain spaces, newlines or special characters.".into()
+            );
         }
         self.name = compact(&[name]);
         Ok(())
@@ -170,7 +188,10 @@ impl Session {
 
     pub(super) fn auth(&mut self, users: &Users, words: &[Bytes]) -> Outcome {
         match words {
-            [_, _] if users.is_empty() => Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?".into()),
+            [_, _] if users.is_empty() => Err("ERR AUTH <password> called without any password \
+                                               configured for the default user. Are you sure \
+                                               your configuration is correct?"
+                .into()),
             [_, password] => self.log_in(users, DEFAULT.as_bytes(), password).map(|()| Reply::OK),
             [_, user, password] => self.log_in(users, user, password).map(|()| Reply::OK),
             _ => Err(SYNTAX.into()),
@@ -200,14 +221,20 @@ impl Session {
                     rest
                 }
                 _ => {
-                    return Err(
-                        format!("ERR Syntax error in HELLO option '{}'", option.escape_ascii()).into()
-                    );
+                    return Err(format!(
+                        "ERR Syntax error in HELLO option '{}'",
+                        option.escape_ascii()
+                    )
+                    .into());
                 }
             };
         }
         if !self.is_authenticated {
-            return Err("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time".into());
+            return Err("NOAUTH HELLO must be called with the client already authenticated, \
+                        otherwise the HELLO <proto> AUTH <user> <pass> option can be used to \
+                        authenticate the client and select the RESP protocol version at the \
+                        same time"
+                .into());
         }
         name.map_or(Ok(()), |name| self.set_name(name))?;
         self.version = version;
@@ -217,20 +244,31 @@ impl Session {
             ("version", Reply::bulk(REDIS_VERSION)),
             ("proto", Reply::Integer(number)),
             ("id", Reply::Integer(i64::try_from(self.caller.id.0).unwrap_or(i64::MAX))),
-            ("mode", Reply::bulk(if self.endpoints.is_sentinel { "sentinel" } else { "standalone" })),
+            (
+                "mode",
+                Reply::bulk(if self.endpoints.is_sentinel { "sentinel" } else { "standalone" }),
+            ),
             ("role", Reply::bulk("master")),
             ("modules", Reply::Array(Vec::new())),
         ];
         Ok(Reply::Map(pairs.into_iter().map(|(key, value)| (Reply::bulk(key), value)).collect()))
     }
 
-    /// Notes the keys of a `WATCH` as a view has them. A key that is watched already stays as it was. The
-    /// watched keys may take `room` more bytes.
-    pub(super) fn watch(&mut self, names: &[Bytes], view: &View, limits: Limits, room: usize) -> Outcome {
+    /// Notes the keys of a `WATCH` as a view has them. A key that is watched already stays as it
+    /// was. The watched keys may take `room` more bytes.
+    pub(super) fn watch(
+        &mut self,
+        names: &[Bytes],
+        view: &View,
+        limits: Limits,
+        room: usize,
+    ) -> Outcome {
         let Watches { keys, bytes, .. } = &mut self.watches;
         let max_bytes = SHARE.max(bytes.saturating_add(room));
         for key in names.iter().map(|name| self.caller.keyspace.stored(name)) {
-            let Err(place) = keys.binary_search_by(|watched| watched.key.cmp(&key)) else { continue };
+            let Err(place) = keys.binary_search_by(|watched| watched.key.cmp(&key)) else {
+                continue;
+            };
             let existed = view.find(&key).is_some();
             if key.len() > limits.max_key && !existed {
                 // No client can set this key.
@@ -244,7 +282,10 @@ impl Session {
                 return Err(BUFFERS_FULL.into());
             }
             *bytes += size;
-            keys.insert(place, WatchedKey { since: view.revision(), existed, key: compact(&[&key]) });
+            keys.insert(
+                place,
+                WatchedKey { since: view.revision(), existed, key: compact(&[&key]) },
+            );
         }
         Ok(Reply::OK)
     }
@@ -254,19 +295,21 @@ impl Session {
         Reply::OK
     }
 
-    /// Notes that a request was refused. The `MULTI` block that it belongs to, or that a `WATCH` was to guard, fails.
+    /// Notes that a request was refused. The `MULTI` block that it belongs to, or that a `WATCH`
+    /// was to guard, fails.
     pub(super) fn note_refusal(&mut self, command: Option<&Command>, why: &str) {
         if let Some(queued) = &mut self.queued {
             queued.has_failed = true;
-        } else if command.is_some_and(|command| matches!(command.run, Run::Server(ServerCommand::Watch)))
+        } else if command
+            .is_some_and(|command| matches!(command.run, Run::Server(ServerCommand::Watch)))
             && self.is_authenticated
         {
             // After a null reply, programs try again.
             self.watches.refusal = Some(match why.starts_with("TRYAGAIN") {
                 true => Reply::NullArray,
-                false => {
-                    Reply::Error("EXECABORT Transaction discarded because its WATCH was refused.".into())
-                }
+                false => Reply::Error(
+                    "EXECABORT Transaction discarded because its WATCH was refused.".into(),
+                ),
             });
         }
     }
@@ -288,11 +331,13 @@ impl Session {
     pub(super) fn exec(&mut self) -> Result<Box<Multi>, Reply> {
         let queued = self.queued.take().ok_or(Reply::Error("ERR EXEC without MULTI".into()))?;
         match core::mem::take(&mut self.watches) {
-            _ if queued.has_failed => {
-                Err(Reply::Error("EXECABORT Transaction discarded because of previous errors.".into()))
-            }
+            _ if queued.has_failed => Err(Reply::Error(
+                "EXECABORT Transaction discarded because of previous errors.".into(),
+            )),
             Watches { refusal: Some(reply), .. } => Err(reply),
-            Watches { keys, .. } => Ok(Box::new(Multi { commands: queued.commands.finish(), watched: keys })),
+            Watches { keys, .. } => {
+                Ok(Box::new(Multi { commands: queued.commands.finish(), watched: keys }))
+            }
         }
     }
 
@@ -302,16 +347,27 @@ impl Session {
     }
 
     /// Keeps a command until `EXEC`. It takes `server_steps` after the commit.
-    pub(super) fn enqueue(&mut self, words: &[Bytes], server_steps: usize, settings: &Settings) -> Outcome {
+    pub(super) fn enqueue(
+        &mut self,
+        words: &[Bytes],
+        server_steps: usize,
+        settings: &Settings,
+    ) -> Outcome {
         let queued = self.queued.get_or_insert_default();
         let by_values = COMMITS_PER_BLOCK * settings.limits().max_batch();
         let (most, limit) =
             (by_values, "about 8 times `maxValue`").min((settings.buffer_bytes(), "`bufferBytes`"));
         if queued.commands.size() + queued_size(words) > most {
-            return Err(format!("ERR the commands of the transaction have more than {most} bytes ({limit}): split it, or send a pipeline without MULTI").into());
+            return Err(format!(
+                "ERR the commands of the transaction have more than {most} bytes ({limit}): split \
+                 it, or send a pipeline without MULTI"
+            )
+            .into());
         }
         if queued.server_steps.saturating_add(server_steps) > MAX_SERVER_STEPS {
-            return Err("ERR CLIENT and other commands about connections would take more than 100 ms of the transaction: send them outside MULTI".into());
+            return Err("ERR CLIENT and other commands about connections would take more than \
+                        100 ms of the transaction: send them outside MULTI"
+                .into());
         }
         queued.server_steps += server_steps;
         queued.commands.push(words);

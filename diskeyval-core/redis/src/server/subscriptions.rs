@@ -1,7 +1,8 @@
 //! Subscriptions, and the delivery of messages from the journal of the node.
 //!
-//! The journal has what the subscribers can match: only published messages, or also the events of keys. It begins before the view that
-//! confirms a `SUBSCRIBE`, so a subscriber gets all messages after that view, or is disconnected.
+//! The journal has what the subscribers can match: only published messages, or also the events of
+//! keys. It begins before the view that confirms a `SUBSCRIBE`, so a subscriber gets all messages
+//! after that view, or is disconnected.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque, btree_set};
@@ -29,8 +30,8 @@ use crate::{ClientId, RequestId};
 /// The memory of a subscription besides its name.
 const SUBSCRIPTION_BYTES: usize = 512;
 
-/// One round of deliveries ends after about so many bytes are sent or compared. Then the sockets are written, and other clients get
-/// their turn.
+/// One round of deliveries ends after about so many bytes are sent or compared. Then the sockets
+/// are written, and other clients get their turn.
 const ROUND_BYTES: usize = 1 << 20;
 
 /// The steps of adding or removing a subscription, and how many are changed at once.
@@ -58,7 +59,8 @@ impl Changes {
 
     /// Returns the memory that is set aside for them.
     pub(super) fn bytes(&self) -> usize {
-        self.subscriptions.len() * self.since.map_or(size_of::<Subscription>(), |_| SUBSCRIPTION_BYTES)
+        self.subscriptions.len()
+            * self.since.map_or(size_of::<Subscription>(), |_| SUBSCRIPTION_BYTES)
     }
 }
 
@@ -118,8 +120,9 @@ impl Deliveries {
             if is(Mutant::RedisEventsMerged) {
                 events.dedup_by(|(later, _), (earlier, _)| later.key == earlier.key);
             }
-            self.messages
-                .extend(events.into_iter().flat_map(|(step, event)| Message::of(step, event)).flatten());
+            self.messages.extend(
+                events.into_iter().flat_map(|(step, event)| Message::of(step, event)).flatten(),
+            );
         }
         self.messages.pop_front()
     }
@@ -131,7 +134,9 @@ fn is_for_patterns(words: &[Bytes]) -> bool {
 
 /// Returns the subscriptions that a request names.
 fn named(words: &[Bytes]) -> impl Iterator<Item = Subscription> {
-    words[1..].iter().map(|name| Subscription { is_pattern: is_for_patterns(words), name: name.clone() })
+    words[1..]
+        .iter()
+        .map(|name| Subscription { is_pattern: is_for_patterns(words), name: name.clone() })
 }
 
 fn scope_of(words: &[Bytes]) -> Scope {
@@ -151,7 +156,8 @@ fn confirmation(session: &Session, command: Bytes, name: Reply) -> Reply {
     Reply::Push(vec![Reply::Bulk(command), name, Reply::count(session.subscriptions.len())])
 }
 
-/// Returns whether a subscription gets the messages of a channel, and adds the bytes that were compared.
+/// Returns whether a subscription gets the messages of a channel, and adds the bytes that were
+/// compared.
 fn is_match(pattern: Option<&Bytes>, channel: &[u8], bytes: &mut usize) -> bool {
     pattern.is_none_or(|pattern| {
         let Ok(fits) = glob::try_match(pattern, channel, |compared| {
@@ -171,8 +177,10 @@ impl Server {
 
     /// Carries out a `SUBSCRIBE` on a view of this revision, and those after it in the pipeline.
     pub(super) fn subscribe_confirmed(&mut self, id: ClientId, words: &[Bytes], revision: u64) {
-        let (prepared, limits) =
-            (self.deliveries.preparing.remove(&id).unwrap_or_default(), self.shared.settings.limits());
+        let (prepared, limits) = (
+            self.deliveries.preparing.remove(&id).unwrap_or_default(),
+            self.shared.settings.limits(),
+        );
         let fits = |_: &Session, request: &Request| {
             let Request::Command(words) = request else { return false };
             let run = table::of(words).map(|command| command.run);
@@ -187,8 +195,10 @@ impl Server {
                 self.deliveries.preparing.insert(id, prepared);
                 break;
             }
-            let connection = self.connections.get_mut(&id).filter(|connection| !connection.must_read_first());
-            next = connection.and_then(|connection| connection.take_confirmed(limits.max_batch(), fits));
+            let connection =
+                self.connections.get_mut(&id).filter(|connection| !connection.must_read_first());
+            next = connection
+                .and_then(|connection| connection.take_confirmed(limits.max_batch(), fits));
         }
     }
 
@@ -198,32 +208,47 @@ impl Server {
         let room = self.room().saturating_sub(self.shared.settings.buffer_bytes() / 2);
         let Some(connection) = self.connections.get_mut(&id) else { return Ok(Reply::Null) };
         let session = &mut connection.session;
-        // What arrives by a pattern, or about keys, is filtered. Libraries ask sentinels for channels that begin with a sign.
+        // What arrives by a pattern, or about keys, is filtered. Libraries ask sentinels for
+        // channels that begin with a sign.
         let is_open = |channel: &Bytes| {
             is_for_patterns(words)
                 || [&b"__key"[..], b"+", b"-"].iter().any(|start| channel.starts_with(start))
         };
-        if !words[1..].iter().all(|channel| is_open(channel) || session.caller.keyspace.may_read(channel)) {
+        if !words[1..]
+            .iter()
+            .all(|channel| is_open(channel) || session.caller.keyspace.may_read(channel))
+        {
             return Err(NO_CHANNEL.into());
         }
         if is_for_patterns(words) {
             words[1..].iter().try_for_each(|pattern| glob::check(pattern))?;
         }
-        let added: usize =
-            named(words).filter(|new| !session.subscriptions.contains(new)).map(|new| bytes_of(&new)).sum();
+        let added: usize = named(words)
+            .filter(|new| !session.subscriptions.contains(new))
+            .map(|new| bytes_of(&new))
+            .sum();
         if session.subscription_bytes + added > SHARE && added > room {
             let count = session.subscriptions.len();
-            return Err(format!("ERR there is no memory for more than {count} subscriptions of this client (limit `bufferBytes`)").into());
+            return Err(format!(
+                "ERR there is no memory for more than {count} subscriptions of this client (limit \
+                 `bufferBytes`)"
+            )
+            .into());
         }
         Ok(self.change(id, Changes::new(words, named(words).collect(), Some(since)), MAX_CHANGES))
     }
 
-    /// Removes channels or patterns. Returns a reply for each of the first `at_once`; the others follow.
+    /// Removes channels or patterns. Returns a reply for each of the first `at_once`; the others
+    /// follow.
     pub(super) fn unsubscribe(&mut self, id: ClientId, words: &[Bytes], at_once: usize) -> Reply {
-        let Some(Connection { session, .. }) = self.connections.get(&id) else { return Reply::Null };
+        let Some(Connection { session, .. }) = self.connections.get(&id) else {
+            return Reply::Null;
+        };
         let first_pattern = Subscription { is_pattern: true, name: Bytes::new() };
         let given: Vec<Subscription> = match words {
-            [_] if is_for_patterns(words) => session.subscriptions.range(first_pattern..).cloned().collect(),
+            [_] if is_for_patterns(words) => {
+                session.subscriptions.range(first_pattern..).cloned().collect()
+            }
             [_] => session.subscriptions.range(..first_pattern).cloned().collect(),
             _ => named(words).collect(),
         };
@@ -244,11 +269,13 @@ impl Server {
         }
     }
 
-    /// Makes so many changes, and returns a reply for each. The connection keeps the rest for its next turn.
+    /// Makes so many changes, and returns a reply for each. The connection keeps the rest for its
+    /// next turn.
     fn change(&mut self, id: ClientId, mut changes: Changes, at_once: usize) -> Reply {
         let Some(connection) = self.connections.get_mut(&id) else { return Reply::Null };
         let (session, mut replies) = (&mut connection.session, Vec::new());
-        let mut subscribers = (!session.endpoints.is_sentinel).then_some(&mut self.shared.subscribers);
+        let mut subscribers =
+            (!session.endpoints.is_sentinel).then_some(&mut self.shared.subscribers);
         for mut subscription in changes.subscriptions.by_ref().take(at_once) {
             let (bytes, patterns) = (bytes_of(&subscription), usize::from(subscription.is_pattern));
             if let Some(since) = changes.since {
@@ -259,14 +286,20 @@ impl Server {
                 if session.subscriptions.insert(subscription.clone()) {
                     session.subscription_bytes += bytes;
                     session.patterns += patterns;
-                    subscribers.iter_mut().for_each(|all| Arc::make_mut(all).add(&subscription, id, since));
+                    subscribers
+                        .iter_mut()
+                        .for_each(|all| Arc::make_mut(all).add(&subscription, id, since));
                 }
             } else if session.subscriptions.remove(&subscription) {
                 session.subscription_bytes -= bytes;
                 session.patterns -= patterns;
                 subscribers.iter_mut().for_each(|all| Arc::make_mut(all).remove(&subscription, id));
             }
-            replies.push(confirmation(session, changes.command.clone(), Reply::Bulk(subscription.name)));
+            replies.push(confirmation(
+                session,
+                changes.command.clone(),
+                Reply::Bulk(subscription.name),
+            ));
         }
         self.shared.effort.note(replies.len() * CHANGE_STEPS);
         connection.changes = (changes.subscriptions.len() > 0).then(|| Box::new(changes));
@@ -318,14 +351,15 @@ impl Server {
             false => Scope::Messages,
         };
         let scope = deliveries.preparing.values().copied().fold(subscribed, Scope::max);
-        let needs_page = scope != Scope::Nothing && deliveries.pages.is_empty() && !deliveries.has_backlog();
+        let needs_page =
+            scope != Scope::Nothing && deliveries.pages.is_empty() && !deliveries.has_backlog();
         if core::mem::replace(&mut deliveries.scope, scope) != scope || needs_page {
             let journal = JournalScope {
                 message_prefix: MESSAGES.into(),
                 other_keys: scope == Scope::MessagesAndEvents,
             };
-            let request =
-                self.ask(Ask::Journal((scope != Scope::Nothing).then_some(journal)), InFlight::Journal);
+            let request = self
+                .ask(Ask::Journal((scope != Scope::Nothing).then_some(journal)), InFlight::Journal);
             self.deliveries.pages.insert(request, None);
         }
     }
@@ -340,10 +374,10 @@ impl Server {
             .filter(|page| page.get().is_some())
             .and_then(|page| page.remove())
         {
-            let page = page
-                .map_or(JournalPage { messages_lost_up_to: u64::MAX, ..JournalPage::default() }, |page| {
-                    *page
-                });
+            let page = page.map_or(
+                JournalPage { messages_lost_up_to: u64::MAX, ..JournalPage::default() },
+                |page| *page,
+            );
             self.disconnect_after_loss(&page);
             self.deliveries.steps.extend(page.steps);
         }
@@ -355,10 +389,12 @@ impl Server {
         while bytes < ROUND_BYTES
             && let Some(message) = self.deliveries.next_message()
         {
-            let (channel, revision, mut left) = (&message.channel, self.deliveries.revision, VecDeque::new());
+            let (channel, revision, mut left) =
+                (&message.channel, self.deliveries.revision, VecDeque::new());
             bytes += channel.len();
             let direct = subscribers.channels.get(channel).map(|clients| (None, clients));
-            let patterns = subscribers.candidates(channel).map(|(pattern, clients)| (Some(pattern), clients));
+            let patterns =
+                subscribers.candidates(channel).map(|(pattern, clients)| (Some(pattern), clients));
             for (pattern, clients) in direct.into_iter().chain(patterns) {
                 if bytes < ROUND_BYTES && !is_match(pattern, channel, &mut bytes) {
                     continue;
@@ -378,7 +414,8 @@ impl Server {
         }
     }
 
-    /// Goes on with the message in which the last round has ended. Returns the bytes that this takes of the round.
+    /// Goes on with the message in which the last round has ended. Returns the bytes that this
+    /// takes of the round.
     fn finish_message(&mut self) -> usize {
         let Some((message, mut left)) = self.deliveries.unfinished.take() else { return 0 };
         let mut bytes = 0;
@@ -387,7 +424,10 @@ impl Server {
         {
             bytes += size_of::<Subscription>();
             let pattern = subscription.is_pattern.then_some(&subscription.name);
-            if self.connections.get(&id).is_some_and(|one| one.session.subscriptions.contains(&subscription))
+            if self
+                .connections
+                .get(&id)
+                .is_some_and(|one| one.session.subscriptions.contains(&subscription))
                 && is_match(pattern, &message.channel, &mut bytes)
             {
                 let reply = message.reply(pattern);
@@ -427,7 +467,9 @@ impl Server {
             return;
         }
         // Only what earlier rounds have left shows that the client does not read.
-        if core::mem::replace(&mut connection.last_delivery, self.deliveries.round) != self.deliveries.round {
+        if core::mem::replace(&mut connection.last_delivery, self.deliveries.round)
+            != self.deliveries.round
+        {
             if connection.unread.len() > max_unread {
                 return self.give_up(id, "does not read its messages");
             }

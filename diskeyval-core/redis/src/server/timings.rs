@@ -1,7 +1,7 @@
 //! Measures each request from its arrival to its reply.
 //!
-//! The system does not tell when bytes have arrived. If the thread was busy until it read them, they count as having arrived in the
-//! middle of that time.
+//! The system does not tell when bytes have arrived. If the thread was busy until it read them,
+//! they count as having arrived in the middle of that time.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -33,7 +33,8 @@ pub(super) struct Stopwatch {
 impl Stopwatch {
     pub(super) fn begin_turn(&mut self, now: Instant) {
         let was_busy = now.since(self.ended) * 4 < self.ended.since(self.began);
-        (self.arrival, self.began) = (if was_busy { now - now.since(self.began) / 2 } else { now }, now);
+        (self.arrival, self.began) =
+            (if was_busy { now - now.since(self.began) / 2 } else { now }, now);
     }
 }
 
@@ -64,11 +65,12 @@ impl Timings {
     /// Begins to measure the request that ends at this byte.
     #[inline]
     pub(super) fn begin(&mut self, request: &Request, end: u64, session: &Session) {
-        while self.arrivals.len() > 1 && self.arrivals.pop_front_if(|(received, _)| *received < end).is_some()
-        {
-        }
+        while self.arrivals.len() > 1
+            && self.arrivals.pop_front_if(|(received, _)| *received < end).is_some()
+        {}
         let Some(&(_, at)) = self.arrivals.front() else { return };
-        if let (Request::Command(words), Some((Some(last), count))) = (request, self.open.back_mut())
+        if let (Request::Command(words), Some((Some(last), count))) =
+            (request, self.open.back_mut())
             && last.at == at
             && words[0].eq_ignore_ascii_case(last.command.as_bytes())
         {
@@ -119,7 +121,8 @@ impl Connection {
     /// Counts the scripts that wait for their replies as writes.
     pub(super) fn note_script_write(&mut self) {
         let open = self.timings.open.iter_mut().filter_map(|(begun, _)| begun.as_mut());
-        open.filter(|begun| begun.command.starts_with("eval")).for_each(|begun| begun.what = Measured::Write);
+        open.filter(|begun| begun.command.starts_with("eval"))
+            .for_each(|begun| begun.what = Measured::Write);
     }
 
     fn end_measurements(&mut self, now: Instant, latencies: &mut Latencies) {
@@ -143,15 +146,16 @@ impl Connection {
 }
 
 impl Server {
-    /// Measures requests from now on, by the clock of [`set_time`](Server::set_time). Then each turn has to call
-    /// [`end_measurements`](Server::end_measurements).
+    /// Measures requests from now on, by the clock of [`set_time`](Server::set_time). Then each
+    /// turn has to call [`end_measurements`](Server::end_measurements).
     pub fn measure_by(&mut self, clock: Clock) {
         let now = clock.now();
         self.stopwatch = Some(Stopwatch { clock, began: now, ended: now, arrival: now });
     }
 
-    /// Counts the requests whose replies are sent next. Call this before [`take_answered`](Server::take_answered). `ends_turn`:
-    /// the thread has worked since the time was set.
+    /// Counts the requests whose replies are sent next. Call this before
+    /// [`take_answered`](Server::take_answered). `ends_turn`: the thread has worked since the time
+    /// was set.
     pub fn end_measurements(&mut self, latencies: &mut Latencies, ends_turn: bool) {
         let Some(stopwatch) = &mut self.stopwatch else { return };
         let now = stopwatch.clock.now();

@@ -24,9 +24,11 @@ pub(super) enum Queue {
     Linearizable,
     Lease,
     Local,
-    /// Requests that read and write. Their view waits a little for the commits in flight, which it would not show.
+    /// Requests that read and write. Their view waits a little for the commits in flight, which it
+    /// would not show.
     Update,
-    /// Requests that have had a view of a majority. Any later view will do, so this one takes no round trip.
+    /// Requests that have had a view of a majority. Any later view will do, so this one takes no
+    /// round trip.
     Retry,
     /// Long requests, one at a time.
     Long,
@@ -106,8 +108,11 @@ impl Server {
     pub(super) fn ask_views(&mut self) {
         for queue in Queue::ALL {
             let waiting = &mut self.queues.0[queue as usize];
-            let is_free = waiting.in_flight == 0 && (queue != Queue::Update || self.commits.in_flight == 0);
-            if waiting.clients.is_empty() || !is_free && waiting.due_at.is_none_or(|due| self.now < due) {
+            let is_free =
+                waiting.in_flight == 0 && (queue != Queue::Update || self.commits.in_flight == 0);
+            if waiting.clients.is_empty()
+                || !is_free && waiting.due_at.is_none_or(|due| self.now < due)
+            {
                 continue;
             }
             let count = if queue == Queue::Long { 1 } else { waiting.clients.len() };
@@ -130,12 +135,19 @@ impl Server {
     }
 
     /// Carries out the requests that have waited for a view.
-    pub(super) fn on_view(&mut self, queue: Queue, mut ids: Vec<ClientId>, view: Result<View, Error>) {
+    pub(super) fn on_view(
+        &mut self,
+        queue: Queue,
+        mut ids: Vec<ClientId>,
+        view: Result<View, Error>,
+    ) {
         self.queues.0[queue as usize].in_flight -= 1;
         let view = match view {
             Ok(view) => view,
             Err(error) => {
-                return ids.into_iter().for_each(|id| self.refuse_waiting(id, queue, &reply_text(&error)));
+                return ids
+                    .into_iter()
+                    .for_each(|id| self.refuse_waiting(id, queue, &reply_text(&error)));
             }
         };
         if queue.read() != Read::Local {
@@ -162,8 +174,10 @@ impl Server {
         for ids in ids.chunks(PREFETCH_BATCH) {
             view.prefetch(ids.iter().filter_map(|id| self.connections.get(id)?.next_key()));
             for id in ids {
-                let commits_alone =
-                    self.connections.get(id).is_some_and(|connection| connection.retries.commits_alone);
+                let commits_alone = self
+                    .connections
+                    .get(id)
+                    .is_some_and(|connection| connection.retries.commits_alone);
                 if commits_alone || !self.carry_out(*id, queue, &view, &mut shared) {
                     let mut own = Groups::default();
                     self.carry_out(*id, queue, &view, &mut own);
@@ -177,14 +191,19 @@ impl Server {
         self.block_crowded_out();
     }
 
-    /// Returns whether a client goes on with a view. After the node has lost its state, a retry needs a majority again. So
-    /// does a local read that would take the missing keys of a loading node for absent.
+    /// Returns whether a client goes on with a view. After the node has lost its state, a retry
+    /// needs a majority again. So does a local read that would take the missing keys of a loading
+    /// node for absent.
     fn may_use(&mut self, id: ClientId, queue: Queue, view: &View) -> bool {
-        let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
+        let Some(connection) =
+            self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
         else {
             return false;
         };
-        if queue == Queue::Local && view.usage().is_incomplete && !connection.reads_only_keys_of(view) {
+        if queue == Queue::Local
+            && view.usage().is_incomplete
+            && !connection.reads_only_keys_of(view)
+        {
             self.queues.push(Queue::Linearizable, id, self.now);
             return false;
         }
@@ -197,15 +216,25 @@ impl Server {
         !is_stale
     }
 
-    /// Carries out the next requests of a client. Returns `false` if they need a transaction without the changes of others.
-    fn carry_out(&mut self, id: ClientId, queue: Queue, view: &View, groups: &mut Groups<Attempt>) -> bool {
+    /// Carries out the next requests of a client. Returns `false` if they need a transaction
+    /// without the changes of others.
+    fn carry_out(
+        &mut self,
+        id: ClientId,
+        queue: Queue,
+        view: &View,
+        groups: &mut Groups<Attempt>,
+    ) -> bool {
         let Some(connection) = self.connections.get_mut(&id) else { return true };
-        if let Some(key) = connection.retries.crowded_key.take().filter(|key| !groups.has_room_for(key)) {
+        if let Some(key) =
+            connection.retries.crowded_key.take().filter(|key| !groups.has_room_for(key))
+        {
             self.commits.crowded_out.push((id, key));
             return true;
         }
         if let Some(Request::Command(words)) = connection.waiting.front()
-            && let Ok(run @ (Run::Flush | Run::Server(_))) = table::of(words).map(|command| command.run)
+            && let Ok(run @ (Run::Flush | Run::Server(_))) =
+                table::of(words).map(|command| command.run)
             && let Some(Request::Command(words)) = connection.waiting.pop_front()
         {
             self.carry_out_alone(id, run, &words, view);
@@ -222,7 +251,11 @@ impl Server {
             match (set, postponed) {
                 // Its lists would lack the changes of others in the same batch.
                 (Some(set), _) if attempt.listings.is_some() => {
-                    self.submit(Group(alloc::vec![(attempt, set)]), view.revision(), self.shared.unix_ms);
+                    self.submit(
+                        Group(alloc::vec![(attempt, set)]),
+                        view.revision(),
+                        self.shared.unix_ms,
+                    );
                 }
                 (Some(set), _) => {
                     if let Err((attempt, key)) = groups.add(attempt, set, follows_own) {
@@ -258,12 +291,17 @@ impl Server {
         let (room, limits) = (self.room(), self.shared.settings.limits());
         let connection = self.connections.get_mut(&id)?;
         let first = connection.waiting.pop_front()?;
-        let (keys, caller) =
-            (Transaction::new(view, &groups.uncommitted, limits), connection.session.caller.clone());
-        let began = self.stopwatch.as_ref().map(|stopwatch| (&stopwatch.clock, stopwatch.clock.now()));
+        let (keys, caller) = (
+            Transaction::new(view, &groups.uncommitted, limits),
+            connection.session.caller.clone(),
+        );
+        let began =
+            self.stopwatch.as_ref().map(|stopwatch| (&stopwatch.clock, stopwatch.clock.now()));
         let call = Call::new(keys, &mut self.shared, caller, room);
         let executed = pipeline::execute(connection, first, call, queue != Queue::Local, turn);
-        began.into_iter().for_each(|(clock, began)| connection.note_execution(clock.now().since(began)));
+        began
+            .into_iter()
+            .for_each(|(clock, began)| connection.note_execution(clock.now().since(began)));
         self.shared.requests += executed.answered;
         if executed.answered > 0 {
             self.end_retries(id);
@@ -310,7 +348,9 @@ impl Server {
             let command = words.first().and_then(|name| table::find(name));
             connection.session.note_refusal(command, why);
             connection.reply(&match command.map(|command| command.run) {
-                Some(Run::Server(ServerCommand::Sentinel)) => sentinel::without_majority(words, why.clone()),
+                Some(Run::Server(ServerCommand::Sentinel)) => {
+                    sentinel::without_majority(words, why.clone())
+                }
                 _ => Reply::Error(why.clone()),
             });
             self.shared.requests += 1;
@@ -324,7 +364,8 @@ impl Server {
         self.set_idle(id);
     }
 
-    /// Deletes the next keys, or replies after the last. `last` is the revision of the batch before.
+    /// Deletes the next keys, or replies after the last. `last` is the revision of the batch
+    /// before.
     fn continue_flush(&mut self, id: ClientId, mut flush: Flush, last: Option<u64>) {
         match flush.next(self.shared.settings.limits().max_batch()) {
             ops if ops.is_empty() => {
@@ -337,7 +378,12 @@ impl Server {
         }
     }
 
-    pub(super) fn on_flush(&mut self, id: ClientId, flush: Flush, result: Result<BatchResult, Error>) {
+    pub(super) fn on_flush(
+        &mut self,
+        id: ClientId,
+        flush: Flush,
+        result: Result<BatchResult, Error>,
+    ) {
         match result {
             Ok(done) => self.continue_flush(id, flush, Some(done.revision)),
             Err(error) => {

@@ -21,8 +21,12 @@ fn the_clients_of_a_node_commit_together() {
 fn a_slow_node_gets_its_turn() {
     for line in ["APPEND hot x", "SET hot x"] {
         let mut local = spacious();
-        let settings =
-            Settings { node: "slow".into(), max_key: 100, max_value: 100_000, ..Settings::default() };
+        let settings = Settings {
+            node: "slow".into(),
+            max_key: 100,
+            max_value: 100_000,
+            ..Settings::default()
+        };
         let mut other = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
         other.connect(CLIENT, Endpoints::default());
         other.receive(CLIENT, &request("APPEND hot y").repeat(3));
@@ -33,7 +37,10 @@ fn a_slow_node_gets_its_turn() {
             } else {
                 local.server.receive(CLIENT, &request(line));
             }
-            local.server.set_time(Instant::ZERO + Duration::from_millis(clock), Duration::from_millis(clock));
+            local.server.set_time(
+                Instant::ZERO + Duration::from_millis(clock),
+                Duration::from_millis(clock),
+            );
             local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
             if is_slow {
                 core::mem::swap(&mut local.server, &mut other);
@@ -45,11 +52,14 @@ fn a_slow_node_gets_its_turn() {
     }
 }
 
-/// Runs a server whose node answers linearizable views and batches after 100 ms. Each client sends its next request some milliseconds
-/// after a reply. Returns the longest time for a reply that each client has seen.
+/// Runs a server whose node answers linearizable views and batches after 100 ms. Each client sends
+/// its next request some milliseconds after a reply. Returns the longest time for a reply that each
+/// client has seen.
 fn far_away(local: &mut LocalRedis, lines: &[&str]) -> Vec<u64> {
-    let ids: Vec<ClientId> = (100..).take(lines.len()).map(|number| connect(local, number)).collect();
-    let (mut sent_at, mut longest) = (Vec::from_iter((0..).step_by(13).take(ids.len())), vec![0; ids.len()]);
+    let ids: Vec<ClientId> =
+        (100..).take(lines.len()).map(|number| connect(local, number)).collect();
+    let (mut sent_at, mut longest) =
+        (Vec::from_iter((0..).step_by(13).take(ids.len())), vec![0; ids.len()]);
     let mut in_flight = alloc::collections::VecDeque::<(u64, RequestId, Ask)>::new();
     for now in 0..3000 {
         set_clock(local, now);
@@ -83,9 +93,14 @@ fn far_away(local: &mut LocalRedis, lines: &[&str]) -> Vec<u64> {
 #[test]
 fn concurrent_clients_wait_as_long_as_a_single_one() {
     for (command, round_trips) in [("SET k# v", 1), ("GET k#", 1), ("HSET k# f v", 2)] {
-        let lines: Vec<String> = (0..8).map(|number| command.replace('#', &number.to_string())).collect();
-        let longest = far_away(&mut spacious(), &lines.iter().map(String::as_str).collect::<Vec<_>>());
-        assert!(longest.iter().all(|millis| *millis <= 100 * round_trips + 2), "{command}: {longest:?}");
+        let lines: Vec<String> =
+            (0..8).map(|number| command.replace('#', &number.to_string())).collect();
+        let longest =
+            far_away(&mut spacious(), &lines.iter().map(String::as_str).collect::<Vec<_>>());
+        assert!(
+            longest.iter().all(|millis| *millis <= 100 * round_trips + 2),
+            "{command}: {longest:?}"
+        );
     }
 }
 
@@ -111,6 +126,7 @@ fn a_request_with_several_busy_keys_does_not_starve() {
 fn scripts_that_list_keys_or_take_long_do_not_starve() {
     let listing = "EVAL_RO \"return redis.call('get', redis.call('keys', 'a*')[1] or 'a')\" 0";
     let long = "EVAL \"for i = 1, 1e5 do end return redis.call('getset', 'a', 9)\" 0";
-    let longest = far_away(&mut spacious(), &["GETSET a 1", "GETSET a 2", "SET a 3", listing, long]);
+    let longest =
+        far_away(&mut spacious(), &["GETSET a 1", "GETSET a 2", "SET a 3", listing, long]);
     assert!(longest[3] < 250 && longest.iter().all(|millis| *millis < 1000), "{longest:?}");
 }

@@ -4,14 +4,17 @@ use diskeyval_proto::internal::{Action, BatchExt, OpExt};
 
 use super::*;
 
-/// Sends requests at once. Returns the bytes of their batches, which the node refuses if they have a patch and `is_old`.
+/// Sends requests at once. Returns the bytes of their batches, which the node refuses if they have
+/// a patch and `is_old`.
 fn logged(local: &mut LocalRedis, lines: &[&str], is_old: bool) -> usize {
     lines.iter().for_each(|line| local.server.receive(CLIENT, &request(line)));
     let mut bytes = 0;
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
             local.answer_by(number, ask, |local, batch| {
-                if is_old && batch.operations().iter().any(|op| matches!(op.action(), Action::Patch(..))) {
+                if is_old
+                    && batch.operations().iter().any(|op| matches!(op.action(), Action::Patch(..)))
+                {
                     return Err(Refusal::NotYet { why: "n2 runs an older version".into() }.into());
                 }
                 bytes += batch.size();
@@ -28,7 +31,8 @@ fn with_large_values(is_old: bool) -> LocalRedis {
     let mut local = LocalRedis::new(100, 1_000_000);
     ask(&mut local, &set("text", 500_000));
     for thousand in 0..10 {
-        let pairs: String = (0..1000).map(|field| format!(" f{thousand}.{field} {:040}", 0)).collect();
+        let pairs: String =
+            (0..1000).map(|field| format!(" f{thousand}.{field} {:040}", 0)).collect();
         logged(&mut local, &[&format!("HSET hash{pairs}")], is_old);
     }
     local
@@ -48,9 +52,15 @@ const EDITS: [&str; 8] = [
 fn check_edits(local: &mut LocalRedis) {
     expect(
         local,
-        &[("HMGET hash f3.7 new f0.0", "*3\r\n$5\r\nshort\r\n$3\r\n100\r\n$-1"), ("HLEN hash", ":10000")],
+        &[
+            ("HMGET hash f3.7 new f0.0", "*3\r\n$5\r\nshort\r\n$3\r\n100\r\n$-1"),
+            ("HLEN hash", ":10000"),
+        ],
     );
-    expect(local, &[("GETRANGE text 999 1006", "$8\r\nvmiddlev"), ("GETRANGE text -4 -1", "$4\r\nvend")]);
+    expect(
+        local,
+        &[("GETRANGE text 999 1006", "$8\r\nvmiddlev"), ("GETRANGE text -4 -1", "$4\r\nvend")],
+    );
 }
 
 #[test]
@@ -70,10 +80,13 @@ fn an_edit_logs_about_what_it_changes() {
 #[test]
 fn pipelined_edits_do_not_copy_their_value_each_time() {
     let mut local = with_large_values(false);
-    for edit in
-        ["SETRANGE text #00 x", "APPEND text #", "HSET hash f7.# ________________________________________"]
-    {
-        let lines: Vec<String> = (100..600).map(|nth| edit.replace('#', &nth.to_string())).collect();
+    for edit in [
+        "SETRANGE text #00 x",
+        "APPEND text #",
+        "HSET hash f7.# ________________________________________",
+    ] {
+        let lines: Vec<String> =
+            (100..600).map(|nth| edit.replace('#', &nth.to_string())).collect();
         local.updates.clear();
         logged(&mut local, &lines.iter().map(String::as_str).collect::<Vec<_>>(), false);
         assert_eq!(local.updates.len(), 1, "{edit}");
@@ -87,7 +100,8 @@ fn pipelined_edits_do_not_copy_their_value_each_time() {
 #[test]
 fn an_edit_in_place_changes_no_earlier_reply() {
     let mut local = with_large_values(false);
-    let lines = ["SETRANGE text 0 a", "SETRANGE text 1 b", "GETRANGE text 0 2", "SETRANGE text 0 xyz"];
+    let lines =
+        ["SETRANGE text 0 a", "SETRANGE text 1 b", "GETRANGE text 0 2", "SETRANGE text 0 xyz"];
     assert!(ask_as(&mut local, CLIENT, &lines).contains("\r\nabv\r\n"));
     expect(&mut local, &[("GETRANGE text 0 3", "$4\r\nxyzv")]);
 }
@@ -116,7 +130,10 @@ fn requests_that_were_taken_ahead_keep_their_order() {
             expected += "+PONG\r\n";
         }
     }
-    assert_eq!(ask_as(&mut local, CLIENT, &lines.iter().map(String::as_str).collect::<Vec<_>>()), expected);
+    assert_eq!(
+        ask_as(&mut local, CLIENT, &lines.iter().map(String::as_str).collect::<Vec<_>>()),
+        expected
+    );
 }
 
 #[test]
@@ -134,7 +151,9 @@ fn no_client_ends_the_cursor_of_another() {
     let other = connect(&mut local, 8);
     ask_as(&mut local, other, &["SCAN 0 COUNT 1"].repeat(70_000));
     let cursor = first.lines().nth(2).expect("a cursor");
-    assert!(ask(&mut local, &request(&format!("SCAN {cursor}"))).ends_with("$1\r\nb\r\n$1\r\nc\r\n"));
+    assert!(
+        ask(&mut local, &request(&format!("SCAN {cursor}"))).ends_with("$1\r\nb\r\n$1\r\nc\r\n")
+    );
 }
 
 #[test]
@@ -156,12 +175,15 @@ fn keys_are_counted_and_drawn_in_each_database() {
             &[(&format!("SELECT {database}"), "+OK"), ("DBSIZE", &format!(":{}", names.len()))],
         );
         let drawn = ask_as(&mut local, CLIENT, &["RANDOMKEY"; 20]);
-        let drawn: alloc::collections::BTreeSet<&str> = drawn.lines().filter(|line| *line != "$1").collect();
+        let drawn: alloc::collections::BTreeSet<&str> =
+            drawn.lines().filter(|line| *line != "$1").collect();
         assert!(drawn.iter().eq(names), "{drawn:?}");
     }
     let info = ask(&mut local, &request("INFO keyspace"));
     assert!(
-        info.contains("db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=0\r\ndb10:keys=1,"),
+        info.contains(
+            "db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=0\r\ndb10:keys=1,"
+        ),
         "{info}"
     );
 }

@@ -6,7 +6,8 @@ use diskeyval_proto::{NodeId, Refusal};
 
 use super::*;
 
-/// Goes on to a second. Without a majority, linearizable views get no answer. `n2` is the only other member.
+/// Goes on to a second. Without a majority, linearizable views get no answer. `n2` is the only
+/// other member.
 pub(super) fn at_second(local: &mut LocalRedis, second: u64, has_majority: bool, is_linked: bool) {
     set_clock(local, 1000 * second);
     while local.server.has_work() {
@@ -30,7 +31,10 @@ fn an_idle_client_is_disconnected_after_five_seconds_without_a_majority() {
     at_second(&mut local, 9, false, true);
     assert!(local.server.has_ended(CLIENT));
     let later = connect(&mut local, 8);
-    assert_eq!(ask_as(&mut local, later, &["SENTINEL get-master-addr-by-name mymaster"]), "*-1\r\n");
+    assert_eq!(
+        ask_as(&mut local, later, &["SENTINEL get-master-addr-by-name mymaster"]),
+        "*-1\r\n"
+    );
 }
 
 #[test]
@@ -64,7 +68,9 @@ fn a_sentinel_with_a_majority_announces_each_failure_once() {
     );
     let mut heard = |seconds: core::ops::Range<u64>, has_majority, is_linked| {
         seconds.for_each(|second| at_second(&mut local, second, has_majority, is_linked));
-        String::from_utf8_lossy(&local.read()).matches("\r\nshop 127.0.0.1 6379 127.0.0.1 6379\r\n").count()
+        String::from_utf8_lossy(&local.read())
+            .matches("\r\nshop 127.0.0.1 6379 127.0.0.1 6379\r\n")
+            .count()
     };
     assert_eq!(heard(0..3, true, true), 0);
     assert_eq!(heard(3..6, false, false), 0);
@@ -80,7 +86,11 @@ fn the_sentinel_port_names_the_redis_port_as_the_client_has_named_the_node() {
     local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     local.server.connect(
         CLIENT,
-        Endpoints { client: "10.0.0.9:1".into(), local: "10.0.0.1:26379".into(), is_sentinel: true },
+        Endpoints {
+            client: "10.0.0.9:1".into(),
+            local: "10.0.0.1:26379".into(),
+            is_sentinel: true,
+        },
     );
     let master = "SENTINEL get-master-addr-by-name mymaster";
     expect(

@@ -1,4 +1,5 @@
-//! The requests with which libraries that the tests cannot run find a master, connect to it, and learn of a failure.
+//! The requests with which libraries that the tests cannot run find a master, connect to it, and
+//! learn of a failure.
 
 use super::failover::at_second;
 use super::*;
@@ -10,13 +11,17 @@ fn at_sentinel_port() -> LocalRedis {
     let settings = Settings { port: 6379, max_key: 100, max_value: 1000, ..Settings::default() };
     let mut local = LocalRedis::default();
     local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
-    let endpoints =
-        Endpoints { client: "127.0.0.1:1".into(), local: "127.0.0.1:26379".into(), is_sentinel: true };
+    let endpoints = Endpoints {
+        client: "127.0.0.1:1".into(),
+        local: "127.0.0.1:26379".into(),
+        is_sentinel: true,
+    };
     local.server.connect(CLIENT, endpoints);
     local
 }
 
-/// Lets another member fail, and checks that the subscriber is given this node. Libraries read the words 0, 3 and 4.
+/// Lets another member fail, and checks that the subscriber is given this node. Libraries read the
+/// words 0, 3 and 4.
 fn expect_switch(local: &mut LocalRedis, kind: &str) {
     (0..4).for_each(|second| at_second(local, second, true, second < 2));
     let heard = String::from_utf8(local.read()).expect("text");
@@ -31,12 +36,16 @@ fn expect_switch(local: &mut LocalRedis, kind: &str) {
 
 #[test]
 fn jedis() {
-    let greeting = [("CLIENT SETINFO LIB-NAME jedis", "+OK"), ("CLIENT SETINFO LIB-VER 7.5.3", "+OK")];
+    let greeting =
+        [("CLIENT SETINFO LIB-NAME jedis", "+OK"), ("CLIENT SETINFO LIB-VER 7.5.3", "+OK")];
     for mut sentinel in [LocalRedis::default(), at_sentinel_port()] {
         expect(&mut sentinel, &greeting);
         expect(
             &mut sentinel,
-            &[("SENTINEL get-master-addr-by-name shop", ADDRESS), ("SUBSCRIBE +switch-master", "*3")],
+            &[
+                ("SENTINEL get-master-addr-by-name shop", ADDRESS),
+                ("SUBSCRIBE +switch-master", "*3"),
+            ],
         );
         expect_switch(&mut sentinel, "message");
     }
@@ -61,7 +70,9 @@ fn lettuce() {
             &[("SENTINEL get-master-addr-by-name shop", ADDRESS), ("SENTINEL replicas shop", "*0")],
         );
         let master = ask(&mut sentinel, &request("SENTINEL master shop"));
-        for field in ["flags\r\n$6\r\nmaster\r\n", "ip\r\n$9\r\n127.0.0.1\r\n", "port\r\n$4\r\n6379\r\n"] {
+        for field in
+            ["flags\r\n$6\r\nmaster\r\n", "ip\r\n$9\r\n127.0.0.1\r\n", "port\r\n$4\r\n6379\r\n"]
+        {
             assert!(master.contains(field), "{master}");
         }
         expect(&mut sentinel, &[("PSUBSCRIBE *", ">3")]);

@@ -49,19 +49,30 @@ fn others_are_served_while_a_long_request_runs() {
         (request(&format!("PUBSUB CHANNELS {slow}")), "*0\r\n"),
         (request(&format!("PUBLISH {long} m")), ":1\r\n"),
         (block(&["KEYS *x"; 1000]), "*0\r\n*0\r\n"),
-        (block(&["COPY large copy REPLACE", "SETRANGE copy 7 x"].repeat(200)), ":1\r\n:1000000\r\n"),
+        (
+            block(&["COPY large copy REPLACE", "SETRANGE copy 7 x"].repeat(200)),
+            ":1\r\n:1000000\r\n",
+        ),
         #[cfg(feature = "scripts")]
         (request(&format!("EVAL \"return redis.pcall('keys', ARGV[1])\" 0 {slow}")), "*0\r\n"),
     ];
     for (sent, end) in requests {
         let mut local = filled();
         let subscriber = connect(&mut local, 9);
-        ask_as(&mut local, subscriber, &[&format!("SUBSCRIBE {long}"), &format!("PSUBSCRIBE {slow}")]);
+        ask_as(
+            &mut local,
+            subscriber,
+            &[&format!("SUBSCRIBE {long}"), &format!("PSUBSCRIBE {slow}")],
+        );
         expect(&mut local, &[(&format!("HSET hash {long} v"), ":1")]);
         local.server.receive(CLIENT, &sent);
         let name = String::from_utf8_lossy(&sent[..50]);
-        let (number, job) = next_job(&mut local).unwrap_or_else(|| panic!("{name} has run in one go"));
-        assert_eq!(ask_as(&mut local, OTHER, &["INCR n", "GETRANGE large 7 7"]), ":1\r\n$1\r\nv\r\n");
+        let (number, job) =
+            next_job(&mut local).unwrap_or_else(|| panic!("{name} has run in one go"));
+        assert_eq!(
+            ask_as(&mut local, OTHER, &["INCR n", "GETRANGE large 7 7"]),
+            ":1\r\n$1\r\nv\r\n"
+        );
         local.answer(number, job);
         assert!(local.read().ends_with(end.as_bytes()), "{name}");
     }
@@ -73,9 +84,13 @@ fn usual_requests_need_no_thread() {
     let sets: Vec<String> = (0..1000).map(|key| format!("SET k{key} v EX 100")).collect();
     let sets = block(&sets.iter().map(String::as_str).collect::<Vec<_>>());
     let edits = block(&["SETRANGE large 7 x"; 1000]);
-    for sent in
-        [sets, edits, request("KEYS *1*"), request("SCAN 0 COUNT 1000 MATCH k*"), request("APPEND k1 x")]
-    {
+    for sent in [
+        sets,
+        edits,
+        request("KEYS *1*"),
+        request("SCAN 0 COUNT 1000 MATCH k*"),
+        request("APPEND k1 x"),
+    ] {
         local.server.receive(CLIENT, &sent);
         assert!(next_job(&mut local).is_none());
         assert!(!local.read().contains(&b'-'));
@@ -101,7 +116,8 @@ fn a_long_block_is_atomic_and_lists_the_keys_of_its_commit() {
 #[test]
 fn a_request_that_takes_too_long_has_no_effect() {
     let seconds = AtomicU64::new(0);
-    let clock = move || Instant::ZERO + Duration::from_secs(seconds.fetch_add(1, Ordering::Relaxed));
+    let clock =
+        move || Instant::ZERO + Duration::from_secs(seconds.fetch_add(1, Ordering::Relaxed));
     let clock = Some(Clock(Arc::new(clock)));
     let mut local = filled();
     let settings = Settings { max_key: 1000, max_value: 10_000, clock, ..Settings::default() };
@@ -109,7 +125,10 @@ fn a_request_that_takes_too_long_has_no_effect() {
     local.server.connect(CLIENT, Endpoints::default());
     assert!(ask(&mut local, &block(&["INCR n"; 200])).ends_with(":200\r\n"));
     let replies = ask(&mut local, &block(&["INCR n", &format!("KEYS {}", slow_pattern())]));
-    assert!(replies.contains("+QUEUED\r\n-ERR the request has no effect: it takes more than 10 seconds"));
+    assert!(
+        replies
+            .contains("+QUEUED\r\n-ERR the request has no effect: it takes more than 10 seconds")
+    );
     expect(&mut local, &[("GET n", "$3\r\n200")]);
 }
 
@@ -131,9 +150,11 @@ fn a_pipeline_of_slow_requests_lets_others_have_their_turn() {
 fn a_pattern_has_a_limit_after_its_literal_prefix() {
     let mut local = filled();
     let longest = format!("{}{}", "k".repeat(9000), "?".repeat(8192));
-    for command in ["KEYS", "SCAN 0 MATCH", "HSCAN h 0 MATCH", "PUBSUB CHANNELS", "CONFIG GET", "PSUBSCRIBE"]
+    for command in
+        ["KEYS", "SCAN 0 MATCH", "HSCAN h 0 MATCH", "PUBSUB CHANNELS", "CONFIG GET", "PSUBSCRIBE"]
     {
-        let refused = "-ERR the pattern has 8193 bytes from its first wildcard on, and the limit is 8192";
+        let refused =
+            "-ERR the pattern has 8193 bytes from its first wildcard on, and the limit is 8192";
         expect(
             &mut local,
             &[(&format!("{command} {longest}?"), refused), (&format!("{command} {longest}"), "*")],
@@ -181,7 +202,8 @@ fn many_subscriptions_come_and_go_in_several_turns() {
         local.server.receive(CLIENT, &request(line));
         local.server.receive(CLIENT, &request("PING end"));
         (0..if line.starts_with("PS") { 2 } else { 1 }).for_each(|_| step(&mut local));
-        let confirmations = |replies: &[u8]| String::from_utf8_lossy(replies).matches("subscribe").count();
+        let confirmations =
+            |replies: &[u8]| String::from_utf8_lossy(replies).matches("subscribe").count();
         assert!((1..8000).contains(&confirmations(local.server.unread(CLIENT))));
         let replies = local.read();
         assert!(confirmations(&replies) == 8000 && replies.ends_with(b"end\r\n"));

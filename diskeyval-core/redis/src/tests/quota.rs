@@ -5,7 +5,8 @@ use diskeyval_proto::internal::fixtures::{operations, out_of_memory};
 
 use super::*;
 
-/// Sends one request or pipeline for each client at once, to a node that refuses every batch that grows the state.
+/// Sends one request or pipeline for each client at once, to a node that refuses every batch that
+/// grows the state.
 fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
     let ids = (100..100 + sent.len() as u64).map(ClientId);
     for (id, lines) in ids.clone().zip(sent) {
@@ -16,7 +17,8 @@ fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
             local.answer_by(number, ask, |local, batch| {
-                let grows = operations(batch.clone()).iter().any(|op| local.store.view().grows_by(op));
+                let grows =
+                    operations(batch.clone()).iter().any(|op| local.store.view().grows_by(op));
                 if grows { Err(out_of_memory().into()) } else { Ok(local.write(batch)) }
             });
         }
@@ -54,8 +56,12 @@ fn a_field_is_deleted_while_others_add_fields_to_the_same_hash() {
 
 #[test]
 fn open_transactions_count_for_the_buffers() {
-    let settings =
-        Settings { max_key: 100, max_value: 100_000, buffer_bytes: Some(200_000), ..Default::default() };
+    let settings = Settings {
+        max_key: 100,
+        max_value: 100_000,
+        buffer_bytes: Some(200_000),
+        ..Default::default()
+    };
     let mut server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     let replies: Vec<String> = (1..=4)
         .map(ClientId)
@@ -77,8 +83,12 @@ fn open_transactions_count_for_the_buffers() {
 #[test]
 fn a_list_of_keys_stays_within_the_buffers() {
     let mut local = LocalRedis::default();
-    let settings =
-        Settings { max_key: 1000, max_value: 1000, buffer_bytes: Some(200_000), ..Default::default() };
+    let settings = Settings {
+        max_key: 1000,
+        max_value: 1000,
+        buffer_bytes: Some(200_000),
+        ..Default::default()
+    };
     local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     let id = connect(&mut local, 8);
     for key in 0..400 {

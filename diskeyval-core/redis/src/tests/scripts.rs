@@ -35,7 +35,10 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
         ("local t = {} t[1] = t cjson.encode(t)", "ERR"),
         ("cjson.decode(('['):rep(1e5))", "ERR"),
         ("local t = {('x'):rep(1e4)} for i = 1, 25 do t = {t, t} end return t", "takes more than"),
-        ("local t = {('x'):rep(1e4)} for i = 1, 25 do t = {t, t} end cjson.encode(t)", "takes more than"),
+        (
+            "local t = {('x'):rep(1e4)} for i = 1, 25 do t = {t, t} end cjson.encode(t)",
+            "takes more than",
+        ),
         ("for i = 1, 1024 do redis.call('set', i, 1) end", "1024 keys"),
         ("for i = 1, 1e9 do redis.pcall('setrange', i, 9e4, 1) end", "too many bytes"),
         ("redis.pcall('keys', '*')", "cannot use KEYS"),
@@ -57,7 +60,8 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
 
 #[test]
 fn the_edits_of_a_failed_script_are_undone_and_those_before_it_stay() {
-    let failing = "EVAL \"redis.call('setrange', 'k', 0, 'X') redis.call('append', 'k', 'Y') error()\" 0";
+    let failing =
+        "EVAL \"redis.call('setrange', 'k', 0, 'X') redis.call('append', 'k', 'Y') error()\" 0";
     let appending = "EVAL \"redis.call('append', 'k', 'b')\" 0";
     let edits = ["SETRANGE k 0 a", appending, failing, "APPEND k c"];
     for requests in [edits.to_vec(), [&["MULTI"][..], &edits, &["EXEC"]].concat()] {
@@ -72,7 +76,9 @@ fn the_edits_of_a_failed_script_are_undone_and_those_before_it_stay() {
 fn others_are_served_while_a_long_script_runs_and_it_sees_their_changes() {
     let (mut local, other) = (LocalRedis::default(), ClientId(CLIENT.0 + 1));
     local.server.connect(other, Endpoints::default());
-    local.server.receive(CLIENT, &eval("local n = redis.call('incr', 'n') for i = 1, 1e6 do end return n"));
+    local
+        .server
+        .receive(CLIENT, &eval("local n = redis.call('incr', 'n') for i = 1, 1e6 do end return n"));
     let (number, job) = loop {
         match local.server.work().pop().expect("it asks for something") {
             job @ (_, Ask::Run(_)) => break job,
@@ -89,7 +95,9 @@ fn others_are_served_while_a_long_script_runs_and_it_sees_their_changes() {
 #[test]
 fn a_key_that_was_read_as_absent_is_checked() {
     let mut local = LocalRedis::default();
-    local.server.receive(CLIENT, &eval("return redis.call('get', 'stop') or redis.call('set', 'k', 1)"));
+    local
+        .server
+        .receive(CLIENT, &eval("return redis.call('get', 'stop') or redis.call('set', 'k', 1)"));
     local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
     _ = local.write(Op::set("stop", "!").into());
     assert_eq!(local.read(), b"$1\r\n!\r\n");
@@ -100,10 +108,15 @@ fn a_key_that_was_read_as_absent_is_checked() {
 fn a_script_has_the_rights_of_its_user() {
     let mut local = spaces::with_users();
     expect(&mut local, &[("AUTH web new", "+OK")]);
-    for (call, reply) in
-        [("'set', 'app/a', 1", "+OK"), ("'get', 'secret'", "-NOPERM"), ("'del', 'flags/a'", "-NOPERM")]
-    {
-        assert!(ask(&mut local, &eval(&format!("return redis.call({call})"))).starts_with(reply), "{call}");
+    for (call, reply) in [
+        ("'set', 'app/a', 1", "+OK"),
+        ("'get', 'secret'", "-NOPERM"),
+        ("'del', 'flags/a'", "-NOPERM"),
+    ] {
+        assert!(
+            ask(&mut local, &eval(&format!("return redis.call({call})"))).starts_with(reply),
+            "{call}"
+        );
     }
 }
 
@@ -112,7 +125,8 @@ fn a_script_has_the_rights_of_its_user() {
 fn a_request_whose_time_is_over_has_no_effect_at_all() {
     let millis = alloc::sync::Arc::new(core::sync::atomic::AtomicU64::new(0));
     let clock = move || {
-        Instant::ZERO + Duration::from_millis(millis.fetch_add(1, core::sync::atomic::Ordering::Relaxed))
+        Instant::ZERO
+            + Duration::from_millis(millis.fetch_add(1, core::sync::atomic::Ordering::Relaxed))
     };
     let settings = Settings {
         max_key: 100,
@@ -122,10 +136,16 @@ fn a_request_whose_time_is_over_has_no_effect_at_all() {
     };
     let mut local = LocalRedis::default();
     local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
-    let (id, script) =
-        (connect(&mut local, 8), "EVAL \"for i = 1, 6e4 do end return redis.call('incr', 'to')\" 0");
-    assert!(ask_as(&mut local, id, &["MULTI", "DECR from", script, "EXEC"]).ends_with("*2\r\n:-1\r\n:1\r\n"));
-    let replies = ask_as(&mut local, id, &["MULTI", "DECR from", script, script, "EXEC", "MGET from to"]);
+    let (id, script) = (
+        connect(&mut local, 8),
+        "EVAL \"for i = 1, 6e4 do end return redis.call('incr', 'to')\" 0",
+    );
+    assert!(
+        ask_as(&mut local, id, &["MULTI", "DECR from", script, "EXEC"])
+            .ends_with("*2\r\n:-1\r\n:1\r\n")
+    );
+    let replies =
+        ask_as(&mut local, id, &["MULTI", "DECR from", script, script, "EXEC", "MGET from to"]);
     assert!(
         replies.contains("+QUEUED\r\n-TRYAGAIN") && replies.ends_with("$2\r\n-1\r\n$1\r\n1\r\n"),
         "{replies}"
@@ -143,7 +163,11 @@ fn a_long_script_uses_the_cursors_and_scripts_of_the_node() {
         assert!(reply.ends_with(&format!("{key}\r\n")), "{reply}");
         cursor = reply.lines().nth(2).expect("a cursor").into();
     }
-    ask_as(&mut local, CLIENT, &["MULTI", &format!("{scan} 0"), "SCRIPT LOAD \"return 7\"", "EXEC"]);
+    ask_as(
+        &mut local,
+        CLIENT,
+        &["MULTI", &format!("{scan} 0"), "SCRIPT LOAD \"return 7\"", "EXEC"],
+    );
     expect(&mut local, &[("EVALSHA 59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9 0", ":7")]);
 }
 
@@ -158,6 +182,10 @@ fn a_revision_is_a_string_only_inside_scripts() {
         ("return redis.call('revision', 'none') == false", ":1\r\n"),
         ("return type(redis.call('strlen', 'k'))", "$6\r\nnumber\r\n"),
     ] {
-        assert_eq!(ask_as(&mut local, CLIENT, &[&format!("EVAL \"{script}\" 0")]), reply, "{script}");
+        assert_eq!(
+            ask_as(&mut local, CLIENT, &[&format!("EVAL \"{script}\" 0")]),
+            reply,
+            "{script}"
+        );
     }
 }

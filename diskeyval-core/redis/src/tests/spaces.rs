@@ -4,7 +4,8 @@ use diskeyval_proto::internal::ViewExt;
 
 use super::*;
 
-const USERS: &str = "web write=app/ read=flags/ password=old password=new\nviewer read password=view";
+const USERS: &str =
+    "web write=app/ read=flags/ password=old password=new\nviewer read password=view";
 
 pub(super) fn with_users() -> LocalRedis {
     let mut local = LocalRedis::default();
@@ -34,8 +35,14 @@ fn a_user_reaches_only_its_prefixes() {
     ] {
         expect(&mut local, &[(line, "-NOPERM")]);
     }
-    expect(&mut local, &[("GET flags/a", "$1"), ("KEYS *", "*2"), ("DBSIZE", ":2"), ("FLUSHALL", "+OK")]);
-    expect(&mut local, &[("AUTH viewer view", "+OK"), ("FLUSHDB", "-NOPERM"), ("INCR app/a", "-NOPERM")]);
+    expect(
+        &mut local,
+        &[("GET flags/a", "$1"), ("KEYS *", "*2"), ("DBSIZE", ":2"), ("FLUSHALL", "+OK")],
+    );
+    expect(
+        &mut local,
+        &[("AUTH viewer view", "+OK"), ("FLUSHDB", "-NOPERM"), ("INCR app/a", "-NOPERM")],
+    );
     expect(&mut local, &[("KEYS *", "*2\r\n$7\r\nflags/a\r\n$6\r\nsecret\r\n")]);
 }
 
@@ -44,7 +51,10 @@ fn new_users_apply_to_open_connections() {
     let mut local = with_users();
     expect(&mut local, &[("AUTH web old", "+OK")]);
     local.server.set_users(Users::parse("web read password=new").expect("a good user"));
-    expect(&mut local, &[("GET secret", "$1"), ("DEL app/a", "-NOPERM"), ("AUTH web old", "-WRONGPASS")]);
+    expect(
+        &mut local,
+        &[("GET secret", "$1"), ("DEL app/a", "-NOPERM"), ("AUTH web old", "-WRONGPASS")],
+    );
     local.server.set_users(Users::parse("other read password=new").expect("a good user"));
     local.work();
     assert!(local.server.has_ended(CLIENT));
@@ -53,10 +63,18 @@ fn new_users_apply_to_open_connections() {
 #[test]
 fn programs_see_other_databases_and_database_0_does_not() {
     let mut local = LocalRedis::default();
-    expect(&mut local, &[("SELECT 1", "+OK"), ("SET k v", "+OK"), ("SELECT 0", "+OK"), ("KEYS _*", "*0")]);
     expect(
         &mut local,
-        &[("DBSIZE", ":0"), ("RANDOMKEY", "$-1"), ("DEL __redis__/db/1/k", "-ERR"), ("FLUSHDB", "+OK")],
+        &[("SELECT 1", "+OK"), ("SET k v", "+OK"), ("SELECT 0", "+OK"), ("KEYS _*", "*0")],
+    );
+    expect(
+        &mut local,
+        &[
+            ("DBSIZE", ":0"),
+            ("RANDOMKEY", "$-1"),
+            ("DEL __redis__/db/1/k", "-ERR"),
+            ("FLUSHDB", "+OK"),
+        ],
     );
     assert!(local.store.view().find(b"__redis__/db/1/k").is_some());
 }
@@ -76,13 +94,20 @@ fn a_flush_deletes_the_keys_that_it_began_with() {
 #[test]
 fn commands_that_affect_everybody_need_the_right_to_write_everything() {
     let mut local = LocalRedis::default();
-    local.server.set_users(Users::parse(&format!("{USERS}\nadmin write password=all")).expect("good users"));
+    local.server.set_users(
+        Users::parse(&format!("{USERS}\nadmin write password=all")).expect("good users"),
+    );
     let (web, admin) = (connect(&mut local, 8), connect(&mut local, 9));
     ask_as(&mut local, admin, &["AUTH admin all", "SET secret 1"]);
-    let replies =
-        ask_as(&mut local, web, &["AUTH web old", "CLIENT KILL USER admin", "CLIENT LIST", "INFO keyspace"]);
+    let replies = ask_as(
+        &mut local,
+        web,
+        &["AUTH web old", "CLIENT KILL USER admin", "CLIENT LIST", "INFO keyspace"],
+    );
     assert!(
-        replies.starts_with("+OK\r\n-NOPERM") && !replies.contains("user=admin") && !replies.contains("db0"),
+        replies.starts_with("+OK\r\n-NOPERM")
+            && !replies.contains("user=admin")
+            && !replies.contains("db0"),
         "{replies}"
     );
     #[cfg(feature = "scripts")]

@@ -7,8 +7,12 @@ const HOLDER: ClientId = ClientId(8);
 /// Returns a server with buffers of 1 MiB, and a key `k` of 100 kB.
 fn small_server() -> LocalRedis {
     let mut local = LocalRedis::new(100, 500_000);
-    let settings =
-        Settings { max_key: 100, max_value: 500_000, buffer_bytes: Some(1 << 20), ..Settings::default() };
+    let settings = Settings {
+        max_key: 100,
+        max_value: 500_000,
+        buffer_bytes: Some(1 << 20),
+        ..Settings::default()
+    };
     local.server = Server::new(settings, Duration::from_secs(1), Duration::ZERO, 1);
     local.server.connect(CLIENT, Endpoints::default());
     connect(&mut local, HOLDER.0);
@@ -18,7 +22,8 @@ fn small_server() -> LocalRedis {
 
 /// Encodes a request that is too long for one line.
 fn long_request(words: &[&str]) -> Vec<u8> {
-    let encoded: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+    let encoded: String =
+        words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
     format!("*{}\r\n{encoded}", words.len()).into_bytes()
 }
 

@@ -11,7 +11,9 @@ use super::*;
 fn the_wait_for_a_busy_port_counts_and_idle_time_does_not() {
     let (mut local, time) = (LocalRedis::default(), Arc::new(AtomicU64::new(0)));
     let (other, shown) = (connect(&mut local, 8), time.clone());
-    local.server.measure_by(Clock(Arc::new(move || Instant::from_nanos(shown.load(Ordering::Relaxed)))));
+    local
+        .server
+        .measure_by(Clock(Arc::new(move || Instant::from_nanos(shown.load(Ordering::Relaxed)))));
     // Returns the number and the milliseconds of writes, and those of reads.
     let mut turn = |[from, to]: [u64; 2], id, lines: &[&str]| {
         let mut latencies = Latencies::default();
@@ -29,6 +31,9 @@ fn the_wait_for_a_busy_port_counts_and_idle_time_does_not() {
         turn([5000, 5001], CLIENT, &["GET a", "get b", "PING", "MULTI", "GET a", "SET a 2"]),
         [(0, 0), (2, 2)]
     );
-    assert_eq!(turn([9000, 9001], CLIENT, &["EXEC", "AUTH secret", "SUBSCRIBE news"]), [(1, 1), (0, 0)]);
+    assert_eq!(
+        turn([9000, 9001], CLIENT, &["EXEC", "AUTH secret", "SUBSCRIBE news"]),
+        [(1, 1), (0, 0)]
+    );
     assert_eq!(turn([9500, 9501], other, &["PUBLISH news 1"]), [(1, 1), (0, 0)]);
 }

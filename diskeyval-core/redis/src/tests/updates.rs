@@ -1,26 +1,35 @@
-//! Each request gives one update for each key that it changes, and a busy key still costs no round trip for each.
+//! Each request gives one update for each key that it changes, and a busy key still costs no round
+//! trip for each.
 
 use diskeyval_proto::{Batch, BatchResult, Doubt, Error, Expiry};
 use proptest::prelude::*;
 
 use super::*;
 
-/// Sends the pipelines of several clients at once. `commit` decides each batch. Returns the replies of each client.
+/// Sends the pipelines of several clients at once. `commit` decides each batch. Returns the replies
+/// of each client.
 fn run_by(
     local: &mut LocalRedis,
     pipelines: &[Vec<String>],
     mut commit: impl FnMut(&mut LocalRedis, Batch) -> Result<BatchResult, Error>,
 ) -> Vec<String> {
-    let ids: Vec<ClientId> = (100..).take(pipelines.len()).map(|number| connect(local, number)).collect();
+    let ids: Vec<ClientId> =
+        (100..).take(pipelines.len()).map(|number| connect(local, number)).collect();
     for (id, lines) in ids.iter().zip(pipelines) {
         lines.iter().for_each(|line| local.server.receive(*id, &request(line)));
     }
     (local.asked, local.updates) = (0, Vec::new());
     while local.server.has_work() {
-        local.server.work().into_iter().for_each(|(number, ask)| local.answer_by(number, ask, &mut commit));
+        local
+            .server
+            .work()
+            .into_iter()
+            .for_each(|(number, ask)| local.answer_by(number, ask, &mut commit));
     }
-    let replies =
-        ids.iter().map(|id| String::from_utf8_lossy(local.server.unread(*id)).into_owned()).collect();
+    let replies = ids
+        .iter()
+        .map(|id| String::from_utf8_lossy(local.server.unread(*id)).into_owned())
+        .collect();
     ids.into_iter().for_each(|id| local.server.disconnect(id));
     replies
 }
@@ -37,17 +46,25 @@ fn lines(lines: &[&str]) -> Vec<String> {
 fn updates(local: &LocalRedis) -> Vec<String> {
     let of_clients = local.updates.iter().filter(|update| !update.key.starts_with(b"__redis__/"));
     let text = |update: &diskeyval_proto::Update| {
-        format!("{}={}", update.key.escape_ascii(), update.value.as_deref().unwrap_or(b"-").escape_ascii())
+        format!(
+            "{}={}",
+            update.key.escape_ascii(),
+            update.value.as_deref().unwrap_or(b"-").escape_ascii()
+        )
     };
     of_clients.map(text).collect()
 }
 
 #[test]
 fn a_busy_key_has_an_update_for_each_request_and_few_round_trips() {
-    let limiter = "EVAL \"local n = redis.call('incr', 'n') if n == 1 then redis.call('expire', 'n', 9) end \
-        return {n, redis.call('pttl', 'n')}\" 0";
-    let mut requests =
-        vec![lines(&["SET n 1"]), lines(&["INCR n"]), lines(&["EXPIRE k 9"]), lines(&["HINCRBY n f 1"])];
+    let limiter = "EVAL \"local n = redis.call('incr', 'n') if n == 1 then redis.call('expire', \
+                   'n', 9) end return {n, redis.call('pttl', 'n')}\" 0";
+    let mut requests = vec![
+        lines(&["SET n 1"]),
+        lines(&["INCR n"]),
+        lines(&["EXPIRE k 9"]),
+        lines(&["HINCRBY n f 1"]),
+    ];
     requests.extend(cfg!(feature = "scripts").then(|| lines(&[limiter])));
     for request in &requests {
         for (clients, depth, most_asked) in [(64, 1, 64), (1, 200, 2), (8, 25, 8), (1, 1000, 8)] {
@@ -59,7 +76,10 @@ fn a_busy_key_has_an_update_for_each_request_and_few_round_trips() {
     }
     let mut local = spacious();
     run(&mut local, &vec![lines(&["MULTI", "INCR n", "INCR n", "EXPIRE n 9", "EXEC"]); 64]);
-    assert_eq!((updates(&local), local.asked), ((1..=64).map(|nth| format!("n={}", 2 * nth)).collect(), 2));
+    assert_eq!(
+        (updates(&local), local.asked),
+        ((1..=64).map(|nth| format!("n={}", 2 * nth)).collect(), 2)
+    );
 }
 
 #[test]

@@ -52,7 +52,9 @@ fn a_refused_watch_fails_the_next_transaction() {
     let mut local = LocalRedis::default();
     local.server.receive(CLIENT, &request("WATCH k"));
     let (number, _) = local.server.work().remove(0);
-    local.server.answered(number, Answer::Viewed(Err(Refusal::NoQuorum { why: "none".into() }.into())));
+    local
+        .server
+        .answered(number, Answer::Viewed(Err(Refusal::NoQuorum { why: "none".into() }.into())));
     assert!(ask_as(&mut local, CLIENT, &EXEC).ends_with("+QUEUED\r\n*-1\r\n"));
     expect(&mut local, &[("WATCH __redis__/k", "-ERR")]);
     assert!(ask_as(&mut local, CLIENT, &EXEC).contains("-EXECABORT"));

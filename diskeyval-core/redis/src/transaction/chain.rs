@@ -1,7 +1,8 @@
-//! Turns a group into a chain: batches that are sent at once, of which each applies only if the one before has.
+//! Turns a group into a chain: batches that are sent at once, of which each applies only if the one
+//! before has.
 //!
-//! A batch has one update for each key. So a transaction that changes a key again begins the next batch, or *link*. What a link
-//! expects of a key depends on who has changed that key last:
+//! A batch has one update for each key. So a transaction that changes a key again begins the next
+//! batch, or *link*. What a link expects of a key depends on who has changed that key last:
 //!
 //! | Changed last | The link expects |
 //! |---|---|
@@ -10,8 +11,8 @@
 //! | by an earlier link | the value, since the leader fills in no other revision |
 //! | by any link, which has deleted it | that the key is absent |
 //!
-//! Each link but the first expects the revision of its predecessor of at least one key. A transaction that fits no link ends the chain,
-//! and runs again with those after it.
+//! Each link but the first expects the revision of its predecessor of at least one key. A
+//! transaction that fits no link ends the chain, and runs again with those after it.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -41,7 +42,8 @@ struct Chain<M> {
     last: Link<M>,
     /// The position of the earlier link that has changed each key last.
     changed_at: BTreeMap<Bytes, usize>,
-    /// Whether a link expects a value. Another writer can have changed the time to live of that key, and the link still applies.
+    /// Whether a link expects a value. Another writer can have changed the time to live of that
+    /// key, and the link still applies.
     compares_values: bool,
     limits: Limits,
     max_links: usize,
@@ -62,7 +64,10 @@ impl<M> Group<M> {
         };
         let first_left = transactions.find_map(|(member, set)| chain.add(member, set).err());
         chain.earlier.push(chain.last);
-        (chain.earlier, first_left.into_iter().chain(transactions.map(|(member, _)| member)).collect())
+        (
+            chain.earlier,
+            first_left.into_iter().chain(transactions.map(|(member, _)| member)).collect(),
+        )
     }
 }
 
@@ -88,7 +93,8 @@ impl<M> Chain<M> {
         if is_new {
             let Some(next) = self.next_link(&set) else { return Err(member) };
             let last = core::mem::replace(&mut self.last, next);
-            self.changed_at.extend(last.set.write_set().map(|key| (key.clone(), self.earlier.len())));
+            self.changed_at
+                .extend(last.set.write_set().map(|key| (key.clone(), self.earlier.len())));
             self.earlier.push(last);
         }
         self.last.set.merge(set);
@@ -96,8 +102,8 @@ impl<M> Chain<M> {
         Ok(())
     }
 
-    /// Returns an empty link for a transaction, which applies only after the last link. There is none if that leaves no key with its
-    /// revision.
+    /// Returns an empty link for a transaction, which applies only after the last link. There is
+    /// none if that leaves no key with its revision.
     fn next_link(&self, first: &ReadWriteSet) -> Option<Link<M>> {
         let is_set = |key: &&Bytes| {
             self.last

@@ -1,4 +1,5 @@
-//! Edits of large values. A commit logs a patch with the bytes that have changed, and each node copies the rest in memory.
+//! Edits of large values. A commit logs a patch with the bytes that have changed, and each node
+//! copies the rest in memory.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -15,8 +16,8 @@ const FEW_RUNS: usize = 16;
 
 /// The runs of bytes that a new value has kept of a former one.
 ///
-/// Joining each of many edits with all before it would take quadratic time. So the latest edits are joined among themselves, until
-/// they have half as many runs as those before them.
+/// Joining each of many edits with all before it would take quadratic time. So the latest edits are
+/// joined among themselves, until they have half as many runs as those before them.
 #[derive(Clone, Debug)]
 pub(crate) struct Delta {
     /// What the latest edits have kept.
@@ -62,7 +63,11 @@ impl Delta {
         while let Some(last) = earlier.filter(|last| last.kept.len() <= 2 * kept.len() + FEW_RUNS) {
             (kept, earlier) = (join(&last.kept, &kept), last.earlier.as_deref());
         }
-        Delta { kept, earlier: earlier.cloned().map(Arc::new), keeps_all: self.keeps_all && next.keeps_all }
+        Delta {
+            kept,
+            earlier: earlier.cloned().map(Arc::new),
+            keeps_all: self.keeps_all && next.keeps_all,
+        }
     }
 
     /// Returns the runs that all edits have kept.
@@ -79,7 +84,8 @@ impl Delta {
     }
 }
 
-/// Describes a new value by parts of a former one, which it reads once from its start, and the bytes between them.
+/// Describes a new value by parts of a former one, which it reads once from its start, and the
+/// bytes between them.
 #[derive(Debug)]
 pub(crate) struct Edit {
     kept: Vec<Kept>,

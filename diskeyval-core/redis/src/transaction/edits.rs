@@ -1,5 +1,5 @@
-//! Edits the values of a transaction. The first edit of a value copies it. Later ones work in place, unless a reply or the undo log
-//! shares the value.
+//! Edits the values of a transaction. The first edit of a value copies it. Later ones work in
+//! place, unless a reply or the undo log shares the value.
 
 use bytes::Bytes;
 use diskeyval_proto::Expiry;
@@ -9,7 +9,8 @@ use super::delta::Edit;
 use super::sets::Entry;
 use super::{Event, Transaction};
 
-/// The pipelined edits of a value of so many bytes share a transaction, since each commit copies and hashes the whole value.
+/// The pipelined edits of a value of so many bytes share a transaction, since each commit copies
+/// and hashes the whole value.
 const MIN_MERGED: usize = 64 << 10;
 
 /// What becomes of a value.
@@ -42,7 +43,8 @@ impl Entry {
 }
 
 impl Transaction<'_> {
-    /// Changes the value that `get` has returned, which then expires as before. Drop that value first, or it is copied.
+    /// Changes the value that `get` has returned, which then expires as before. Drop that value
+    /// first, or it is copied.
     pub(crate) fn edit(&mut self, key: &Bytes, edited: Edited, event: Event) {
         let edit = match edited {
             Edited::Partly(edit) => edit,
@@ -62,7 +64,8 @@ impl Transaction<'_> {
         self.write(key, (value, Some(edit.delta())), Expiry::Keep, event, may_merge);
     }
 
-    /// Edits the value in the entry of a key, if nothing else refers to it. The entry has to be recorded next.
+    /// Edits the value in the entry of a key, if nothing else refers to it. The entry has to be
+    /// recorded next.
     fn edit_in_place(&mut self, key: &Bytes, edit: &Edit) -> Option<Bytes> {
         let entry = self.set.entries.get_mut(key)?;
         let is_in_undo_log = entry.savepoint == self.savepoint;

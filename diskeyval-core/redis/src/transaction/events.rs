@@ -1,8 +1,9 @@
 //! Keyspace events, and how they reach the subscribers of all nodes.
 //!
-//! A blind write is one operation, which shows its events. A commit has one operation for each key, whatever commands have changed
-//! the key. So its batch begins with a *note*: checks without a condition, whose keys together list the events. Every release
-//! applies such checks without any effect.
+//! A blind write is one operation, which shows its events. A commit has one operation for each key,
+//! whatever commands have changed the key. So its batch begins with a *note*: checks without a
+//! condition, whose keys together list the events. Every release applies such checks without any
+//! effect.
 //!
 //! ```text
 //! note = 0x01 postcard(place of an operation after the note, number of its event)*
@@ -18,7 +19,8 @@ const VERSION: u8 = 1;
 
 macro_rules! events {
     ($($variant:ident $name:literal,)*) => {
-        /// What a command has done to a key. Notes have the number of an event, so new ones go to the end.
+        /// What a command has done to a key. Notes have the number of an event, so new ones go to
+        /// the end.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(crate) enum Event { $($variant,)* }
 
@@ -60,14 +62,16 @@ pub(super) fn max_note_len(events: usize) -> usize {
 /// Returns the note of events, each with the place of its operation.
 pub(super) fn note(events: impl Iterator<Item = (usize, Event)>) -> Bytes {
     let write = |note, (place, event)| {
-        postcard::serialize_with_flavor(&(place, event as u8), note).expect("memory is the only limit")
+        postcard::serialize_with_flavor(&(place, event as u8), note)
+            .expect("memory is the only limit")
     };
     events.fold(alloc::vec![VERSION], write).into()
 }
 
 /// Returns the events of one log entry in their order, each with the step that has its key.
 pub(crate) fn events_of(steps: &[Step], is_hash: fn(&[u8]) -> bool) -> Vec<(&Step, Event)> {
-    let (note, steps) = steps.split_at(steps.iter().take_while(|step| step.kind == StepKind::Note).count());
+    let (note, steps) =
+        steps.split_at(steps.iter().take_while(|step| step.kind == StepKind::Note).count());
     let note: Vec<u8> = note.iter().flat_map(|step| &step.key).copied().collect();
     let mut events = Vec::new();
     if let [VERSION, rest @ ..] = &note[..] {

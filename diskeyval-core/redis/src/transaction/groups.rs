@@ -1,6 +1,8 @@
-//! Group commit: transactions on one view that have used each other's keys are committed together, as one chain.
+//! Group commit: transactions on one view that have used each other's keys are committed together,
+//! as one chain.
 //!
-//! Independent groups have chains of their own, so that a conflict over one key does not concern the clients of other keys.
+//! Independent groups have chains of their own, so that a conflict over one key does not concern
+//! the clients of other keys.
 
 use alloc::vec::Vec;
 
@@ -13,10 +15,12 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::chain::MAX_LINKS;
 use super::sets::ReadWriteSet;
 
-/// The most bytes of values that transactions on one view have set and replaced again. They are all held until the commit.
+/// The most bytes of values that transactions on one view have set and replaced again. They are all
+/// held until the commit.
 const MAX_REPLACED: usize = 8 << 20;
 
-/// The changes of the transactions on one view so far. Every access to a key looks here first, so this is no tree.
+/// The changes of the transactions on one view so far. Every access to a key looks here first, so
+/// this is no tree.
 #[derive(Debug, Default)]
 pub(crate) struct Uncommitted(HashTable<(Bytes, Changed)>);
 
@@ -39,17 +43,20 @@ impl Uncommitted {
     }
 
     fn get_or_insert(&mut self, key: &Bytes, unchanged: Changed) -> &mut Changed {
-        let entry = self.0.entry(xxh3_64(key), |(other, _)| other == key, |(other, _)| xxh3_64(other));
+        let entry =
+            self.0.entry(xxh3_64(key), |(other, _)| other == key, |(other, _)| xxh3_64(other));
         &mut entry.or_insert_with(|| (key.clone(), unchanged)).into_mut().1
     }
 }
 
-/// The transactions on one view, in their order. A member is whatever waits for the commit of one transaction.
+/// The transactions on one view, in their order. A member is whatever waits for the commit of one
+/// transaction.
 #[derive(Debug)]
 pub(crate) struct Groups<M> {
     pub(crate) uncommitted: Uncommitted,
     transactions: Vec<(M, ReadWriteSet)>,
-    /// For each transaction, the place of an earlier one of its group. The first of a group has its own.
+    /// For each transaction, the place of an earlier one of its group. The first of a group has its
+    /// own.
     earlier: Vec<usize>,
     replaced_bytes: usize,
 }
@@ -77,10 +84,16 @@ impl<M> Groups<M> {
             .is_none_or(|changed| changed.count < MAX_LINKS && self.replaced_bytes < MAX_REPLACED)
     }
 
-    /// Adds a transaction. `follows_last`: it must not take effect before the one that was added last.
+    /// Adds a transaction. `follows_last`: it must not take effect before the one that was added
+    /// last.
     ///
     /// Returns the member with a key for which there is no room.
-    pub(crate) fn add(&mut self, member: M, set: ReadWriteSet, follows_last: bool) -> Result<(), (M, Bytes)> {
+    pub(crate) fn add(
+        &mut self,
+        member: M,
+        set: ReadWriteSet,
+        follows_last: bool,
+    ) -> Result<(), (M, Bytes)> {
         if let Some(key) = set.write_set().find(|key| !self.has_room_for(key)) {
             return Err((member, key.clone()));
         }
@@ -103,8 +116,10 @@ impl<M> Groups<M> {
                 Change::Set(value, expiry) => (Some(value.clone()), *expiry),
                 Change::Deleted => (None, Expiry::Never),
             };
-            let before =
-                core::mem::replace(before, Changed { value, expiry, by: place, count: before.count + 1 });
+            let before = core::mem::replace(
+                before,
+                Changed { value, expiry, by: place, count: before.count + 1 },
+            );
             self.replaced_bytes += before.value.map_or(0, |value| value.len());
             self.join(before.by, place);
         }
@@ -128,7 +143,8 @@ impl<M> Groups<M> {
     /// Returns the groups, in the order of their first members.
     pub(crate) fn finish(mut self) -> impl Iterator<Item = Group<M>> {
         let mut groups = Vec::new();
-        for (place, transaction) in core::mem::take(&mut self.transactions).into_iter().enumerate() {
+        for (place, transaction) in core::mem::take(&mut self.transactions).into_iter().enumerate()
+        {
             groups.push(Vec::new());
             groups[self.first_of_group(place)].push(transaction);
         }

@@ -1,6 +1,7 @@
 //! The keys that a connection sees: those of its database, as far as its user may.
 //!
-//! Database 0 has the keys of the store as they are. Everything else that Redis clients store begins with [`RESERVED`].
+//! Database 0 has the keys of the store as they are. Everything else that Redis clients store
+//! begins with [`RESERVED`].
 
 use alloc::format;
 use alloc::sync::Arc;
@@ -72,7 +73,8 @@ impl Keyspace {
         }
     }
 
-    /// Returns the ranges of the store that have the names with a prefix that the user may read, or write. They ascend.
+    /// Returns the ranges of the store that have the names with a prefix that the user may read, or
+    /// write. They ascend.
     pub(crate) fn ranges(&self, prefix: &[u8], writes: bool) -> Vec<KeyRange> {
         let allowed = self.user.as_ref().map_or(vec![&[][..]], |user| user.prefixes(writes));
         let both = allowed.into_iter().filter_map(|allowed| match prefix.starts_with(allowed) {

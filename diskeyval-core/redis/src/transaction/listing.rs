@@ -25,13 +25,15 @@ impl Transaction<'_> {
     /// Returns the number of keys that a connection sees. The time does not depend on that number.
     pub(crate) fn count(&mut self, keyspace: &Keyspace) -> usize {
         self.listings += 1;
-        if let Some(count) = self.count.as_ref().filter(|count| count.database == keyspace.database) {
+        if let Some(count) = self.count.as_ref().filter(|count| count.database == keyspace.database)
+        {
             return count.keys;
         }
         let count = |range: &KeyRange| {
             let changed = self.entries_in(range.clone()).filter(|(_, entry)| entry.has_change());
             changed.fold(self.view.count(range), |count, (key, entry)| {
-                count + usize::from(self.exists(key, Some(entry))) - usize::from(self.exists(key, None))
+                count + usize::from(self.exists(key, Some(entry)))
+                    - usize::from(self.exists(key, None))
             })
         };
         let ranges = keyspace.ranges(b"", false);
@@ -58,7 +60,10 @@ impl Transaction<'_> {
     }
 
     fn entries_in(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Entry)> {
-        self.set.entries.range(range.start().clone()..).take_while(move |(key, _)| range.contains(key))
+        self.set
+            .entries
+            .range(range.start().clone()..)
+            .take_while(move |(key, _)| range.contains(key))
     }
 
     /// Returns the name of any key that a connection sees, chosen by a random number.
@@ -77,7 +82,8 @@ impl Transaction<'_> {
         self.list(keyspace, b"", None).next().map(|(name, _)| name)
     }
 
-    /// Returns the names with a prefix that a connection sees after a name, sorted, with their values.
+    /// Returns the names with a prefix that a connection sees after a name, sorted, with their
+    /// values.
     pub(crate) fn list(
         &mut self,
         keyspace: &Keyspace,
@@ -86,10 +92,13 @@ impl Transaction<'_> {
     ) -> impl Iterator<Item = (Bytes, &[u8])> {
         self.listings += 1;
         let (this, after) = (&*self, after.map(|after| keyspace.stored(&after)));
-        let ranges = keyspace.ranges(prefix, false).into_iter().filter_map(move |range| match &after {
-            Some(after) if after >= range.start() => range.contains(after).then(|| range.rest(after, false)),
-            _ => Some(range),
-        });
+        let ranges =
+            keyspace.ranges(prefix, false).into_iter().filter_map(move |range| match &after {
+                Some(after) if after >= range.start() => {
+                    range.contains(after).then(|| range.rest(after, false))
+                }
+                _ => Some(range),
+            });
         ranges.flat_map(|range| this.range(range)).map(|(key, value)| (name(key), value))
     }
 

@@ -16,7 +16,8 @@ use crate::protocol::Failure;
 /// The most bytes of an operation besides its key and value.
 pub(crate) const OPERATION: usize = 64;
 
-/// The longest value that a batch repeats in a condition. Logging a longer one costs more than the round trip that it saves.
+/// The longest value that a batch repeats in a condition. Logging a longer one costs more than the
+/// round trip that it saves.
 pub(super) const MAX_COMPARED: usize = 8 << 10;
 
 /// The longest key and the longest value, in bytes.
@@ -68,12 +69,14 @@ impl Entry {
 
     /// Returns the bytes of the operation with the whole value. Not every cluster takes a patch.
     pub(super) fn bytes(&self, key: &[u8]) -> usize {
-        let value = if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
+        let value =
+            if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
         let compared = self.uncommitted.as_ref().map(Bytes::len).filter(|len| *len <= MAX_COMPARED);
         key.len() + value + compared.unwrap_or(0) + OPERATION
     }
 
-    /// Adds what a later transaction of the same batch has done with the key. Its read needs no check of its own.
+    /// Adds what a later transaction of the same batch has done with the key. Its read needs no
+    /// check of its own.
     fn merge(mut self, later: Entry) -> Entry {
         self.stays_absent |= later.stays_absent;
         if later.has_change() {
@@ -82,7 +85,8 @@ impl Entry {
         self
     }
 
-    /// Returns the operation that checks and changes the key. `level_three` has the revision of the view.
+    /// Returns the operation that checks and changes the key. `level_three` has the revision of the
+    /// view.
     fn into_operation(mut self, key: Bytes, level_three: Option<u64>) -> Op {
         if self.has_change() && self.access.read.is_some() && is(Mutant::RedisChecksNothing) {
             self.access.read = None;
@@ -101,9 +105,14 @@ impl Entry {
             None => Action::Check,
             Some(Change::Deleted) => Action::Delete,
             Some(Change::Set(value, expiry)) => match delta {
-                Some(delta) if expiry != Expiry::Keep && delta.keeps_all() => Action::Expire(expiry),
+                Some(delta) if expiry != Expiry::Keep && delta.keeps_all() => {
+                    Action::Expire(expiry)
+                }
                 delta => {
-                    match delta.filter(|_| level_three.is_some()).and_then(|delta| delta.patch(&value)) {
+                    match delta
+                        .filter(|_| level_three.is_some())
+                        .and_then(|delta| delta.patch(&value))
+                    {
                         Some(patch) => Action::Patch(patch, expiry),
                         None => Action::Set(value, expiry),
                     }
@@ -121,7 +130,8 @@ pub(crate) struct ReadWriteSet {
     pub(super) events: Vec<(Bytes, Event)>,
     /// The bytes of all entries.
     pub(super) bytes: usize,
-    /// Whether a result depends on the time to live of a key that an earlier transaction has changed.
+    /// Whether a result depends on the time to live of a key that an earlier transaction has
+    /// changed.
     pub(super) has_read_uncommitted_expiry: bool,
 }
 
@@ -140,10 +150,12 @@ impl Size {
         (len.div_ceil(limits.max_key), len + len.div_ceil(limits.max_key) * OPERATION)
     }
 
-    /// Returns `true` if a batch has room for the entries, the note of the events, and the end of a reservation.
+    /// Returns `true` if a batch has room for the entries, the note of the events, and the end of a
+    /// reservation.
     pub(super) fn can_be_shared(self, limits: Limits) -> bool {
         let (operations, bytes) = self.note(limits);
-        self.entries + operations < MAX_OPERATIONS && self.bytes + bytes + 2 * OPERATION <= limits.max_batch()
+        self.entries + operations < MAX_OPERATIONS
+            && self.bytes + bytes + 2 * OPERATION <= limits.max_batch()
     }
 }
 
@@ -224,20 +236,25 @@ impl ReadWriteSet {
         })
     }
 
-    /// Returns the operations of the commit. With `level_three`, the revision of the view, they may be of that level.
+    /// Returns the operations of the commit. With `level_three`, the revision of the view, they may
+    /// be of that level.
     ///
-    /// The note of the events comes first. If a single request leaves no room for it, subscribers get one event for each key.
+    /// The note of the events comes first. If a single request leaves no room for it, subscribers
+    /// get one event for each key.
     pub(crate) fn into_operations(self, limits: Limits, level_three: Option<u64>) -> Vec<Op> {
         let keys: Vec<&Bytes> = self.entries.keys().collect();
         let place = |key| keys.binary_search(&key).ok();
-        let note = events::note(self.events.iter().filter_map(|(key, event)| Some((place(key)?, *event))));
+        let note =
+            events::note(self.events.iter().filter_map(|(key, event)| Some((place(key)?, *event))));
         let mut ops: Vec<Op> =
             note.chunks(limits.max_key).map(|part| Op::read_back(note.slice_ref(part))).collect();
         let bytes = self.bytes + note.len() + ops.len() * OPERATION;
         if ops.len() + keys.len() > MAX_OPERATIONS || bytes > limits.max_batch() {
             ops.clear();
         }
-        ops.extend(self.entries.into_iter().map(|(key, entry)| entry.into_operation(key, level_three)));
+        ops.extend(
+            self.entries.into_iter().map(|(key, entry)| entry.into_operation(key, level_three)),
+        );
         ops
     }
 }

@@ -1,4 +1,5 @@
-//! Reads the file of users. What people write out of habit from a shell or from the ACL of Redis works, or is refused.
+//! Reads the file of users. What people write out of habit from a shell or from the ACL of Redis
+//! works, or is refused.
 //!
 //! An error quotes nothing of the file: any word may be a password.
 
@@ -33,10 +34,12 @@ impl Users {
 fn split(line: &str) -> Vec<&str> {
     let (mut words, mut rest) = (Vec::new(), line.trim());
     while !rest.is_empty() && !rest.starts_with('#') {
-        let mut ends = rest.match_indices(char::is_whitespace).map(|(at, _)| at).chain([rest.len()]);
+        let mut ends =
+            rest.match_indices(char::is_whitespace).map(|(at, _)| at).chain([rest.len()]);
         let first = ends.clone().next().unwrap_or(rest.len());
-        let is_quoted =
-            |end: &usize| rest[..first].find('=').is_some_and(|at| unquoted(&rest[at + 1..*end]).is_some());
+        let is_quoted = |end: &usize| {
+            rest[..first].find('=').is_some_and(|at| unquoted(&rest[at + 1..*end]).is_some())
+        };
         let (word, after) = rest.split_at(ends.find(is_quoted).unwrap_or(first));
         words.push(word);
         rest = after.trim_start();
@@ -79,10 +82,9 @@ fn add_word(user: &mut User, word: &str) -> Result<(), String> {
         return Err("has nothing after `=`: write the text there, without a space before it".into());
     }
     if is_variable(text) && !given.starts_with('\'') {
-        return Err(
-            "looks like a variable, and none is expanded: write its value, or put the text in single quotes"
-                .into(),
-        );
+        return Err("looks like a variable, and none is expanded: write its value, or put the \
+                    text in single quotes"
+            .into());
     }
     match what {
         "password" => user.passwords.push(text.into()),
@@ -99,7 +101,9 @@ fn add_word(user: &mut User, word: &str) -> Result<(), String> {
 fn is_variable(text: &str) -> bool {
     let is_name = |name: &str| {
         name.starts_with(|first: char| first.is_ascii_uppercase())
-            && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+            && name
+                .bytes()
+                .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
     };
     let encloses = |start, end| text.split_once(start).is_some_and(|(_, rest)| rest.contains(end));
     text.strip_prefix('$').is_some_and(is_name) || encloses("${", '}') || encloses("$(", ')')
@@ -110,9 +114,8 @@ fn check_prefix(text: &str, given: &str) -> Result<(), &'static str> {
     if text.contains('*') {
         Err("has a pattern: give a prefix without `*`, or only `read` or `write` for all keys")
     } else if given.starts_with(['~', '&', '"', '\'']) && text == given {
-        Err(
-            "has a prefix that begins with `~`, `&` or one quote: remove that sign, or put the prefix in quotes",
-        )
+        Err("has a prefix that begins with `~`, `&` or one quote: remove that sign, or put the \
+             prefix in quotes")
     } else if text == given && text.contains(',') {
         Err("has a comma: write one word for each prefix, or put the prefix in quotes")
     } else {
@@ -141,7 +144,10 @@ mod tests {
             ("web read password=\"${secret}\"", "word 3 looks like a variable"),
             ("secret", "no password"),
             ("web password=secret", "may do nothing"),
-            ("a read password=secret\ra write password=secret", "line 2: the user is defined twice"),
+            (
+                "a read password=secret\ra write password=secret",
+                "line 2: the user is defined twice",
+            ),
         ] {
             let error = Users::parse(text).expect_err(text);
             assert!(error.contains(why) && !error.contains("secret"), "{error}");
@@ -150,7 +156,8 @@ mod tests {
 
     #[test]
     fn quotes_and_comments_work_as_in_a_shell() {
-        let text = "'web' write=\"a b:\" read='c,d' password=\"two words\" password='$X' password=a#\"b password='\"in quotes\"' # read";
+        let text = "'web' write=\"a b:\" read='c,d' password=\"two words\" password='$X' \
+                    password=a#\"b password='\"in quotes\"' # read";
         let users = Users::parse(text).expect("a good line");
         for password in ["two words", "$X", "a#\"b", "\"in quotes\""] {
             assert!(users.find(b"web", password.as_bytes()).is_some(), "{password}");

@@ -54,11 +54,13 @@ pub struct ClientArgs {
     #[arg(long, hide = true, conflicts_with_all = ["secret_file", "certs", "cert", "key", "ca"])]
     pub(crate) secret: Option<String>,
 
-    /// The directory with ca.pem, client-NAME.pem and client-NAME-key.pem, in place of --cert, --key and --ca
+    /// The directory with ca.pem, client-NAME.pem and client-NAME-key.pem, in place of --cert,
+    /// --key and --ca
     #[arg(long, value_name = "DIR", conflicts_with_all = ["cert", "key", "ca"])]
     pub(crate) certs: Option<PathBuf>,
 
-    /// The name of the client, as --allow-client has it [default: with a secret, admin; with --certs, the only one there]
+    /// The name of the client, as --allow-client has it [default: with a secret, admin; with
+    /// --certs, the only one there]
     #[arg(long, value_name = "NAME")]
     pub(crate) name: Option<String>,
 
@@ -78,7 +80,8 @@ pub struct ClientArgs {
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) timeout_ms: Option<Duration>,
 
-    /// A name for this process. The first write ends the session of the former one with this name and certificate
+    /// A name for this process. The first write ends the session of the former one with this name
+    /// and certificate
     #[arg(long, value_name = "NAME")]
     pub(crate) instance: Option<String>,
 
@@ -115,7 +118,8 @@ pub struct CtlArgs {
     #[arg(long, value_name = "PATH")]
     pub(crate) control: Option<PathBuf>,
 
-    /// Give up after so long without a sign of life from the node. A command that the node works on may take longer, except `init` [default: 5s, and 60s for `init`]
+    /// Give up after so long without a sign of life from the node. A command that the node works on
+    /// may take longer, except `init` [default: 5s, and 60s for `init`]
     #[arg(long, value_name = "TIME", value_parser = patience)]
     pub(crate) timeout_ms: Option<Duration>,
 

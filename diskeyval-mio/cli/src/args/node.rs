@@ -17,7 +17,8 @@ The nodes of a new cluster wait until `diskeyval ctl init` is run at one of them
 Examples:
   diskeyval node --discover app.internal:8050 --secret-file secret --data data
   diskeyval node --alone --data data
-  diskeyval node --id n1 --listen host1:8050 --peer n2=host2:8050,n3=host3:8050 --certs certs --data n1";
+  diskeyval node --id n1 --listen host1:8050 --peer n2=host2:8050,n3=host3:8050 --certs certs \
+                          --data n1";
 
 pub struct NodeArgs {
     pub(crate) config: Option<PathBuf>,
@@ -37,7 +38,11 @@ fn flag(option: &NodeOption) -> Arg {
         .help(option.help)
         .conflicts_with_all(option.alternatives());
     match option.value() {
-        None => flag.value_name("BOOL").num_args(0..=1).require_equals(true).default_missing_value("true"),
+        None => flag
+            .value_name("BOOL")
+            .num_args(0..=1)
+            .require_equals(true)
+            .default_missing_value("true"),
         Some(value) if !option.is_list() => flag.value_name(value).hide(option.name() == "secret"),
         Some(value) if value.ends_with("HOST:PORT") => {
             flag.value_name(value).action(ArgAction::Append).num_args(1..).value_delimiter(',')
@@ -49,10 +54,13 @@ fn flag(option: &NodeOption) -> Arg {
 
 impl clap::Args for NodeArgs {
     fn augment_args(command: Command) -> Command {
-        let flags = OPTIONS
-            .iter()
-            .flat_map(|(group, options)| options.iter().map(|option| flag(option).help_heading(*group)));
-        let file = Arg::new("config").long("config").value_name("FILE").value_parser(value_parser!(PathBuf));
+        let flags = OPTIONS.iter().flat_map(|(group, options)| {
+            options.iter().map(|option| flag(option).help_heading(*group))
+        });
+        let file = Arg::new("config")
+            .long("config")
+            .value_name("FILE")
+            .value_parser(value_parser!(PathBuf));
         let file = file
             .help("A JSON file with the options of the library; flags and variables override it")
             .help_heading(OPTIONS[1].0);
@@ -67,11 +75,9 @@ impl clap::Args for NodeArgs {
             .about("Run one node of a cluster")
             .after_help(AFTER_HELP)
             .args(flags)
-            .args(
-                REMOVED
-                    .iter()
-                    .map(|removed| Arg::new(removed.flag).long(removed.flag).num_args(0..=1).hide(true)),
-            )
+            .args(REMOVED.iter().map(|removed| {
+                Arg::new(removed.flag).long(removed.flag).num_args(0..=1).hide(true)
+            }))
             .args([file, help])
             .disable_help_flag(true)
     }

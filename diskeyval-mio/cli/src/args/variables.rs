@@ -1,6 +1,8 @@
-//! Variables for the flags that configure no node, such as `DISKEYVAL_DATA` for `ctl --data`. `config.rs` reads those that do.
+//! Variables for the flags that configure no node, such as `DISKEYVAL_DATA` for `ctl --data`.
+//! `config.rs` reads those that do.
 //!
-//! Only names of options are read. No option has the name of a variable that Kubernetes makes of a service, or that `lock` sets.
+//! Only names of options are read. No option has the name of a variable that Kubernetes makes of a
+//! service, or that `lock` sets.
 
 use std::ffi::OsString;
 
@@ -8,7 +10,8 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use diskeyval_host::options::{NodeOption, REMOVED, values, variables};
 
-/// The subcommands whose options describe a node or the way to it. `demo --data` must not get the directory of a real node.
+/// The subcommands whose options describe a node or the way to it. `demo --data` must not get the
+/// directory of a real node.
 const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
 
 /// Each time, somebody has to type these.
@@ -22,12 +25,14 @@ impl Used {
     pub(super) fn explain(&self, error: String) -> String {
         let is_named = |option: &str| error.split([' ', '\'', '=']).any(|word| word == option);
         let named = self.0.iter().filter(|(option, _)| is_named(option));
-        let sources: String = named.map(|(option, name)| format!("; {option} comes from {name}")).collect();
+        let sources: String =
+            named.map(|(option, name)| format!("; {option} comes from {name}")).collect();
         error + &sources
     }
 }
 
-/// Adds the options from variables to a command line, unless it gives them, or others that exclude them.
+/// Adds the options from variables to a command line, unless it gives them, or others that exclude
+/// them.
 pub(super) fn add(
     command: &Command,
     mut words: Vec<OsString>,
@@ -44,18 +49,22 @@ pub(super) fn add(
         return (words, used);
     };
     let mut added: Vec<OsString> = Vec::new();
-    for arg in subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name)) {
-        let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help") else {
+    for arg in
+        subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name))
+    {
+        let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help")
+        else {
             continue;
         };
-        let mut of_node =
-            NodeOption::all().map(NodeOption::name).chain(REMOVED.iter().map(|removed| removed.flag));
+        let mut of_node = NodeOption::all()
+            .map(NodeOption::name)
+            .chain(REMOVED.iter().map(|removed| removed.flag));
         if name == "node" && of_node.any(|option| option == long) {
             continue;
         }
         let variable_name = variables::name_of(long);
-        let Some(value) =
-            variable(&variable_name).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
+        let Some(value) = variable(&variable_name)
+            .filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
         else {
             continue;
         };
@@ -88,9 +97,12 @@ fn is_overridden(subcommand: &Command, given: &ArgMatches, arg: &Arg) -> bool {
 
 /// Returns the words that give an option this value.
 fn options(arg: &Arg, long: &str, value: OsString) -> Vec<OsString> {
-    let option = |value: OsString| [format!("--{long}=").into(), value].into_iter().collect::<OsString>();
+    let option =
+        |value: OsString| [format!("--{long}=").into(), value].into_iter().collect::<OsString>();
     match (value.to_str(), arg.get_action()) {
-        (Some(list), ArgAction::Append) => values::items(list).map(|item| option(item.into())).collect(),
+        (Some(list), ArgAction::Append) => {
+            values::items(list).map(|item| option(item.into())).collect()
+        }
         (Some(text), _) => vec![option(text.trim().into())],
         (None, _) => vec![option(value)],
     }
@@ -105,10 +117,15 @@ mod tests {
 
     fn with(variables: &str, line: &str) -> String {
         let variable = |name: &str| {
-            variables.split(';').find_map(|one| Some(one.strip_prefix(name)?.strip_prefix('=')?.into()))
+            variables
+                .split(';')
+                .find_map(|one| Some(one.strip_prefix(name)?.strip_prefix('=')?.into()))
         };
         let words = format!("diskeyval {line}").split(' ').map(OsString::from).collect();
-        add(&Args::command(), words, variable).0[1..].join(" ".as_ref()).to_string_lossy().into_owned()
+        add(&Args::command(), words, variable).0[1..]
+            .join(" ".as_ref())
+            .to_string_lossy()
+            .into_owned()
     }
 
     #[test]
@@ -141,8 +158,14 @@ mod tests {
             .filter_map(Arg::get_long)
             .filter(|long| !NEVER.contains(long) && *long != "help" && !is_removed(*long))
         {
-            assert_eq!(variables::Variables::of([(variables::name_of(long), "1")]).warnings(), [""; 0]);
-            assert!(!long.split('-').any(|word| ["port", "service", "lock"].contains(&word)), "--{long}");
+            assert_eq!(
+                variables::Variables::of([(variables::name_of(long), "1")]).warnings(),
+                [""; 0]
+            );
+            assert!(
+                !long.split('-').any(|word| ["port", "service", "lock"].contains(&word)),
+                "--{long}"
+            );
         }
     }
 }

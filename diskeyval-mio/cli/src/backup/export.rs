@@ -1,7 +1,7 @@
 //! `backup export`: writes keys of a backup as lines, without building its state.
 //!
-//! No line leaves before the checksum at the end of the backup has matched, since an `import` may be reading them. So a file is read
-//! twice, and the lines from a pipe are held back.
+//! No line leaves before the checksum at the end of the backup has matched, since an `import` may
+//! be reading them. So a file is read twice, and the lines from a pipe are held back.
 
 use std::io::{self, Read, Seek};
 use std::path::Path;
@@ -79,7 +79,8 @@ impl Export<'_> {
     /// Returns the lines of the next part of the backup, or `None` at its end.
     fn next_lines(&mut self) -> Result<Option<Bytes>, BackupError> {
         let damaged = |source| BackupError::Damaged { path: self.path.into(), source };
-        let Some(chunk) = read_chunk(&mut self.input).map_err(|source| self.unreadable(source))? else {
+        let Some(chunk) = read_chunk(&mut self.input).map_err(|source| self.unreadable(source))?
+        else {
             self.expired = self.pairs.finish().map_err(damaged)?;
             return Ok(None);
         };
@@ -87,7 +88,8 @@ impl Export<'_> {
         for BackupPair { key, value, ttl, has_lease } in self.pairs.push(&chunk).map_err(damaged)? {
             // A lease cannot be carried to another cluster.
             self.leased += usize::from(has_lease);
-            self.written += usize::from(!has_lease && write_export_line(&mut lines, &key, &value, ttl));
+            self.written +=
+                usize::from(!has_lease && write_export_line(&mut lines, &key, &value, ttl));
         }
         Ok(Some(lines.into()))
     }

@@ -6,7 +6,8 @@ use std::io::{self, Cursor, Read, Seek, Write};
 /// More bytes than these go to the file.
 const KEPT_IN_MEMORY: usize = 1 << 20;
 
-/// What the file cannot take stays in memory: a container may have no temporary directory, or a small one.
+/// What the file cannot take stays in memory: a container may have no temporary directory, or a
+/// small one.
 #[derive(Default)]
 pub(super) struct Spool {
     /// It has no name, and only its owner can read it.

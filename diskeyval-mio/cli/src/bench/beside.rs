@@ -29,7 +29,8 @@ impl FromStr for Beside {
 impl Beside {
     /// Runs the command, and returns the rows that it prints. Other output is ignored.
     pub(super) fn run(&self) -> Result<Vec<Row>, Failure> {
-        let cannot = |what: String| Failure::failed(format!("{}: `{}` {what}", self.name, self.command));
+        let cannot =
+            |what: String| Failure::failed(format!("{}: `{}` {what}", self.name, self.command));
         let output = Command::new("sh")
             .args(["-c", &self.command])
             .stdin(Stdio::null())
@@ -40,10 +41,12 @@ impl Beside {
             return Err(cannot(format!("failed: {}", output.status)));
         }
         let text = String::from_utf8_lossy(&output.stdout);
-        let rows =
-            Row::read_all(&text).map_err(|error| cannot(format!("printed an invalid row: {error}")))?;
+        let rows = Row::read_all(&text)
+            .map_err(|error| cannot(format!("printed an invalid row: {error}")))?;
         if rows.is_empty() {
-            return Err(cannot("printed no results: each one is a JSON object on a line of its own".into()));
+            return Err(cannot(
+                "printed no results: each one is a JSON object on a line of its own".into(),
+            ));
         }
         Ok(rows)
     }

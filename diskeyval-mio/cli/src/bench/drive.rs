@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use diskeyval_checker::choice::Choices;
 use diskeyval_host::wait;
-use diskeyval_mio::{Batch, BatchResult, Client, Command, Error, Node, Outcome, Pending, Read, Versioned};
+use diskeyval_mio::{
+    Batch, BatchResult, Client, Command, Error, Node, Outcome, Pending, Read, Versioned,
+};
 
 use super::{By, Op};
 
@@ -112,8 +114,8 @@ impl Span {
         Instant::now() >= self.end
     }
 
-    /// Stores the duration of an operation if it ended within the period. Returns `true` if another one has
-    /// to start.
+    /// Stores the duration of an operation if it ended within the period. Returns `true` if another
+    /// one has to start.
     pub fn note(&self, began: Instant, ended: &mut Vec<Ended>) -> bool {
         let at = Instant::now();
         if at >= self.begin && at < self.end {
@@ -179,7 +181,8 @@ const TOGETHER: u64 = 100;
 
 /// Returns writes of as many keys, one of which has this number.
 pub fn batch(number: u64, keys: u64, value: &Bytes) -> Batch {
-    let set = |step: u64| diskeyval_mio::Op::set(key((number + step * 7_919) % keys), value.clone());
+    let set =
+        |step: u64| diskeyval_mio::Op::set(key((number + step * 7_919) % keys), value.clone());
     (0..TOGETHER).map(set).collect::<Vec<_>>().into()
 }
 
@@ -191,7 +194,8 @@ pub(super) enum Flight {
 }
 
 impl Load {
-    /// Keeps this number of operations in flight until the end, from other threads than those of the nodes.
+    /// Keeps this number of operations in flight until the end, from other threads than those of
+    /// the nodes.
     pub fn run(&self, by: By, in_flight: usize) -> Result<Counted, Error> {
         let ended = match by {
             By::Calls | By::Inline | By::Loop => by_calls(self.clone(), by, in_flight),
@@ -207,7 +211,9 @@ impl Load {
             Op::Put => Flight::Put(ask!(&self.to, submit(set_to(number, &self.value)))),
             Op::Get => Flight::Get(ask!(&self.to, submit_get(key(number), Read::Linearizable))),
             Op::Lease => Flight::Get(ask!(&self.to, submit_get(key(number), Read::Lease))),
-            Op::Batch => Flight::Batch(ask!(&self.to, submit_batch(batch(number, self.keys, &self.value)))),
+            Op::Batch => {
+                Flight::Batch(ask!(&self.to, submit_batch(batch(number, self.keys, &self.value))))
+            }
         }
     }
 }
@@ -277,7 +283,8 @@ fn go_on(load: &Arc<Load>, by: By, tally: &Arc<Mutex<Tally>>, ended: Sender<Resu
     let flight = load.start(&mut tally.lock().unwrap_or_else(PoisonError::into_inner).draws);
     let (load, tally) = (load.clone(), tally.clone());
     flight.on_complete(by, move |end| {
-        let next = load.span.note(began, &mut tally.lock().unwrap_or_else(PoisonError::into_inner).ended);
+        let next =
+            load.span.note(began, &mut tally.lock().unwrap_or_else(PoisonError::into_inner).ended);
         if end.is_ok() && next {
             go_on(&load, by, &tally, ended);
         } else {
@@ -314,8 +321,9 @@ fn by_threads(load: &Load, in_flight: usize) -> Result<Vec<Ended>, Error> {
         }
     };
     thread::scope(|scope| {
-        let threads: Vec<_> =
-            (0..in_flight as u64).map(|number| scope.spawn(move || one(number * 7_919 + 1))).collect();
+        let threads: Vec<_> = (0..in_flight as u64)
+            .map(|number| scope.spawn(move || one(number * 7_919 + 1)))
+            .collect();
         let mut all = Vec::new();
         for thread in threads {
             match thread.join() {

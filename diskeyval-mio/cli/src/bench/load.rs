@@ -80,8 +80,8 @@ impl Case<'_> {
         self.data.is_some() && self.op == Op::Put
     }
 
-    /// Returns by how many bytes the memory of one node has grown for each key, from the size of this process in MiB
-    /// before.
+    /// Returns by how many bytes the memory of one node has grown for each key, from the size of
+    /// this process in MiB before.
     pub fn bytes_per_key(&self, before: Option<f64>) -> Option<f64> {
         let grown = resident()? - before?;
         Some(grown * f64::from(1 << 20) / (self.keys * self.nodes as u64) as f64)
@@ -93,15 +93,16 @@ pub struct Measured {
     pub counted: Counted,
     /// The cost of the writes for the disk, if there is one.
     pub cost: Option<Cost>,
-    /// By how many bytes the memory of one node has grown for each key. The log and the history of updates count as
-    /// well.
+    /// By how many bytes the memory of one node has grown for each key. The log and the history of
+    /// updates count as well.
     pub bytes_per_key: Option<f64>,
 }
 
 impl Measured {
     pub fn rows(&self, peer: &str, case: &Case<'_>, round: u16) -> Vec<Row> {
-        let row =
-            |metric: &str, unit: &str, value| Row::of(peer, &case.to_string(), metric, unit, round, value);
+        let row = |metric: &str, unit: &str, value| {
+            Row::of(peer, &case.to_string(), metric, unit, round, value)
+        };
         let counted = &self.counted;
         let mut rows = vec![
             row("ops", "1/s", Some(counted.ops_per_second())),
@@ -134,8 +135,8 @@ impl Cost {
         Cost::between(now.zip(before).map(|((leads, now), before)| (leads, *before, now)), payload)
     }
 
-    /// Computes the cost from the counters of each node before and after. `true` marks the leader. `payload` is the size
-    /// of a key and its value.
+    /// Computes the cost from the counters of each node before and after. `true` marks the leader.
+    /// `payload` is the size of a key and its value.
     pub fn between(nodes: impl Iterator<Item = (bool, Metrics, Metrics)>, payload: u64) -> Cost {
         let (mut writes, mut bytes, mut own, mut others, mut followers) = (0, 0, 0, 0, 0);
         for (leads, before, now) in nodes {
@@ -191,7 +192,8 @@ pub fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let load = Load { to, op: case.op, keys: case.keys, value, span };
     let before = counters(cluster.nodes());
     let counted = load.run(case.by, case.in_flight).map_err(failed)?;
-    let cost = case.counts_cost().then(|| Cost::of(cluster.nodes(), leader, &before, case.payload()));
+    let cost =
+        case.counts_cost().then(|| Cost::of(cluster.nodes(), leader, &before, case.payload()));
     still_leads(leader, case)?;
     cluster.end();
     Ok(Measured { counted, cost, bytes_per_key })
@@ -215,7 +217,8 @@ pub fn still_leads(leader: &Node, case: &dyn fmt::Display) -> Result<(), Failure
 
 pub fn changed_leader(case: &dyn fmt::Display) -> Failure {
     Failure::failed(format!(
-        "{case}: the leader changed during the measurement, so there is no valid result: is this machine too busy?"
+        "{case}: the leader changed during the measurement, so there is no valid result: is this \
+         machine too busy?"
     ))
 }
 
@@ -241,7 +244,8 @@ mod tests {
         }
     }
 
-    /// Returns the name of a case that has measured something. A busy machine may finish no operation within a short span.
+    /// Returns the name of a case that has measured something. A busy machine may finish no
+    /// operation within a short span.
     fn name_after_measuring(mut case: Case<'_>) -> String {
         loop {
             let rows = measure(&case).expect("it runs").rows(OURS, &case, 0);
@@ -257,7 +261,10 @@ mod tests {
     fn each_way_to_make_the_load_measures_something() {
         for by in [By::Calls, By::Inline, By::Waits, By::Threads, By::Loop] {
             for op in [Op::Put, Op::Get, Op::Batch] {
-                assert_eq!(name_after_measuring(small(op, by)), format!("embed-mem-{}-c4", op.name()));
+                assert_eq!(
+                    name_after_measuring(small(op, by)),
+                    format!("embed-mem-{}-c4", op.name())
+                );
             }
         }
     }

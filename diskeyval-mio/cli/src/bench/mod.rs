@@ -1,4 +1,5 @@
-//! `bench load`: measures the speed of a cluster on this machine, also compared with other programs.
+//! `bench load`: measures the speed of a cluster on this machine, also compared with other
+//! programs.
 //!
 //! The other benchmarks are in the laboratory, and use the public modules.
 
@@ -41,20 +42,23 @@ enum What {
 
 /// Measure the throughput and latency of writes and reads
 ///
-/// Each case starts a new cluster in this process, over loopback and mutual TLS. It is memory-only, or durable with
-/// --data. The load is a closed loop through the leader: --in-flight operations are in progress at any time, and each
-/// one that ends starts the next. Keys have 16 bytes and are chosen at random. Every key exists, and reads are
-/// linearizable.
+/// Each case starts a new cluster in this process, over loopback and mutual TLS. It is memory-only,
+/// or durable with --data. The load is a closed loop through the leader: --in-flight operations are
+/// in progress at any time, and each one that ends starts the next. Keys have 16 bytes and are
+/// chosen at random. Every key exists, and reads are linearizable.
 ///
-/// The table also shows the memory that each key takes on a node, with the log and the history of updates.
+/// The table also shows the memory that each key takes on a node, with the log and the history of
+/// updates.
 ///
-/// For durable nodes, the table also shows the writes per fsync of the leader, and the bytes written to disk per byte
-/// of key and value.
+/// For durable nodes, the table also shows the writes per fsync of the leader, and the bytes
+/// written to disk per byte of key and value.
 ///
-/// Other load on the machine distorts the results. To compare programs, measure them in alternation with --beside: in
-/// each round, the shell runs COMMAND, which prints one JSON object per result, each on its own line:
+/// Other load on the machine distorts the results. To compare programs, measure them in alternation
+/// with --beside: in each round, the shell runs COMMAND, which prints one JSON object per result,
+/// each on its own line:
 ///   {"peer":"etcd","case":"tls-put-c64","metric":"ops","unit":"1/s","run":0,"value":6400.0}
-/// Cases with the same name are compared. If there are none, cases with the same ending are (-put-c64).
+/// Cases with the same name are compared. If there are none, cases with the same ending are
+/// (-put-c64).
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -63,7 +67,8 @@ Examples:
   diskeyval bench load
   diskeyval bench load --in-flight 64 --seconds 5
   diskeyval bench load --data /mnt/disk --ops put
-  diskeyval bench load --json --beside 'etcd=./etcd.sh tls-tmpfs /dev/shm/etcd 1.5 put,get 1,64,256'"
+  diskeyval bench load --json --beside 'etcd=./etcd.sh tls-tmpfs /dev/shm/etcd 1.5 put,get \
+                  1,64,256'"
 )]
 pub struct LoadArgs {
     /// Duration of each case in seconds
@@ -112,7 +117,8 @@ pub struct LoadArgs {
     #[arg(long)]
     json: bool,
 
-    /// Also measure without the flight recorder, and with a full recording below DIR, in alternation, and compare
+    /// Also measure without the flight recorder, and with a full recording below DIR, in
+    /// alternation, and compare
     #[arg(long, value_name = "DIR")]
     recorders: Option<PathBuf>,
 
@@ -169,7 +175,8 @@ pub(crate) fn run(args: &BenchArgs) -> Result<(), Failure> {
 pub fn run_load(args: &LoadArgs, rival: Option<Rival>) -> Result<(), Failure> {
     if args.by == By::Loop && args.client {
         return Err(Failure::input(
-            "--by loop runs the leader in the thread of the load, but --client is outside the cluster: leave out one of them",
+            "--by loop runs the leader in the thread of the load, but --client is outside the \
+             cluster: leave out one of them",
         ));
     }
     let mut report = Report::default();
@@ -193,11 +200,17 @@ pub fn run_load(args: &LoadArgs, rival: Option<Rival>) -> Result<(), Failure> {
                 report.add_ours(round, rows, args.json)?;
                 if let Some(dir) = &args.recorders {
                     let dir = place::below(dir)?;
-                    for (name, recorders) in
-                        [("no-recorder", Recorders::None), ("full-recording", Recorders::Full(dir.path()))]
-                    {
+                    for (name, recorders) in [
+                        ("no-recorder", Recorders::None),
+                        ("full-recording", Recorders::Full(dir.path())),
+                    ] {
                         let case = Case { recorders, ..case };
-                        report.add(round, name, load::measure(&case)?.rows(name, &case, round), args.json)?;
+                        report.add(
+                            round,
+                            name,
+                            load::measure(&case)?.rows(name, &case, round),
+                            args.json,
+                        )?;
                     }
                 }
                 if let Some((name, measure)) = rival {

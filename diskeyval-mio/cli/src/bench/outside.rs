@@ -30,7 +30,8 @@ impl Outside {
     /// Connects the client to a node.
     pub(super) fn connect(&self, node: &Node) -> Result<Client, Box<dyn Error>> {
         let address = node.local_addr();
-        let mut config = ClientConfig::new(NAME)?.node(&address.ip().to_string(), address.port())?;
+        let mut config =
+            ClientConfig::new(NAME)?.node(&address.ip().to_string(), address.port())?;
         config.tls = Some(self.tls(self.0.issue_client(NAME)?));
         Ok(Client::connect(config)?)
     }

@@ -1,4 +1,5 @@
-//! A case whose load runs in the same thread as the leader, so that no operation waits for another thread.
+//! A case whose load runs in the same thread as the leader, so that no operation waits for another
+//! thread.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -35,7 +36,8 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let (value, size) = (drive::value(case.value), resident());
     let set = |number| Some(Flight::Put(leader.submit(drive::set_to(number, &value))));
     let mut numbers = 0..case.keys;
-    keep_in_flight(&mut driver, FILLING, || numbers.next().and_then(set), |_| {}).map_err(failed)?;
+    keep_in_flight(&mut driver, FILLING, || numbers.next().and_then(set), |_| {})
+        .map_err(failed)?;
     let bytes_per_key = case.bytes_per_key(size);
     let span = Span::of(case.span, WARM_UP);
     let load = Load { to: To::Node(leader.clone()), op: case.op, keys: case.keys, value, span };
@@ -73,8 +75,8 @@ fn run(load: &Load, driver: &mut Driver, in_flight: usize) -> Result<Counted, Er
     Ok(Counted::new(load.span, ended))
 }
 
-/// Keeps this number of operations in flight until there is no next one. `ended` gets the start of each that has
-/// ended.
+/// Keeps this number of operations in flight until there is no next one. `ended` gets the start of
+/// each that has ended.
 fn keep_in_flight(
     driver: &mut Driver,
     count: usize,

@@ -10,7 +10,8 @@ use crate::exit::Failure;
 
 /// Creates a temporary directory below `parent`, which is created if necessary.
 pub fn below(parent: &Path) -> Result<TempDir, Failure> {
-    let made = fs::create_dir_all(parent).and_then(|()| TempDir::with_prefix_in("diskeyval-bench-", parent));
+    let made = fs::create_dir_all(parent)
+        .and_then(|()| TempDir::with_prefix_in("diskeyval-bench-", parent));
     made.map_err(|error| {
         Failure::failed(format!("cannot create the directory {}: {error}", parent.display()))
     })

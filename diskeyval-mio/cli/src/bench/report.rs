@@ -20,13 +20,24 @@ pub struct Report {
 type ByRound = BTreeMap<u16, f64>;
 
 impl Report {
-    pub(super) fn add_ours(&mut self, round: u16, rows: Vec<Row>, print: bool) -> Result<(), Failure> {
+    pub(super) fn add_ours(
+        &mut self,
+        round: u16,
+        rows: Vec<Row>,
+        print: bool,
+    ) -> Result<(), Failure> {
         print_rows(&rows, print)?;
         self.ours.extend(rows.into_iter().map(|row| (round, row)));
         Ok(())
     }
 
-    pub fn add(&mut self, round: u16, name: &str, rows: Vec<Row>, print: bool) -> Result<(), Failure> {
+    pub fn add(
+        &mut self,
+        round: u16,
+        name: &str,
+        rows: Vec<Row>,
+        print: bool,
+    ) -> Result<(), Failure> {
         print_rows(&rows, print)?;
         self.others.extend(rows.into_iter().map(|row| (round, name.into(), row)));
         Ok(())
@@ -44,8 +55,10 @@ impl Report {
                 run: u32::from(round),
                 value: Some(value),
             };
-            let rows: Vec<Row> =
-                ratios.iter().flat_map(|r| r.rounds.iter().map(|(&at, &value)| row(r, at, value))).collect();
+            let rows: Vec<Row> = ratios
+                .iter()
+                .flat_map(|r| r.rounds.iter().map(|(&at, &value)| row(r, at, value)))
+                .collect();
             print_rows(&rows, true)?;
             let _ = write!(io::stderr(), "{}", self.tables(&ratios));
             return Ok(());
@@ -68,7 +81,8 @@ impl Report {
         }
         for case in cases {
             let all = |metric: &str| -> Vec<f64> {
-                let rows = self.ours.iter().filter(|(_, row)| row.case == case && row.metric == metric);
+                let rows =
+                    self.ours.iter().filter(|(_, row)| row.case == case && row.metric == metric);
                 rows.filter_map(|(_, row)| row.value).collect()
             };
             let ops = all("ops");
@@ -76,13 +90,16 @@ impl Report {
             let middle = |values| median(values).unwrap_or(f64::NAN);
             let spread = format!("[{min:.0} .. {max:.0}]");
             let (p50, p99) = (middle(all("p50")), middle(all("p99")));
-            let rare = |metric| median(all(metric)).map_or(String::from("-"), |value| format!("{value:.2}"));
-            let memory =
-                median(all("memory-per-key")).map_or(String::from("-"), |value| format!("{value:.0}"));
+            let rare = |metric| {
+                median(all(metric)).map_or(String::from("-"), |value| format!("{value:.2}"))
+            };
+            let memory = median(all("memory-per-key"))
+                .map_or(String::from("-"), |value| format!("{value:.0}"));
             let (syncs, bytes) = (rare("writes-per-sync"), rare("bytes-per-payload-byte"));
             let _ = writeln!(
                 text,
-                "{case:<22} {:>11.0} {spread:>23} {p50:>10.0} {p99:>10.0} {memory:>7} {syncs:>12} {bytes:>12}",
+                "{case:<22} {:>11.0} {spread:>23} {p50:>10.0} {p99:>10.0} {memory:>7} {syncs:>12} \
+                 {bytes:>12}",
                 middle(ops)
             );
         }
@@ -91,8 +108,10 @@ impl Report {
         }
         let _ = writeln!(text, "\n{:<70} {:>8}   by round", "ours / theirs", "median");
         for ratio in ratios {
-            let rounds: Vec<String> = ratio.rounds.values().map(|value| format!("{value:.2}")).collect();
-            let what = format!("{} of {} / {} {}", ratio.metric, ratio.ours, ratio.name, ratio.theirs);
+            let rounds: Vec<String> =
+                ratio.rounds.values().map(|value| format!("{value:.2}")).collect();
+            let what =
+                format!("{} of {} / {} {}", ratio.metric, ratio.ours, ratio.name, ratio.theirs);
             let middle = median(ratio.rounds.values().copied().collect()).unwrap_or(f64::NAN);
             let _ = writeln!(text, "{what:<70} {middle:>7.2}x   {}", rounds.join(" "));
         }
@@ -104,10 +123,13 @@ impl Report {
         let mut ours: BTreeMap<(&str, &str), ByRound> = BTreeMap::new();
         let mut theirs: BTreeMap<(&str, &str, &str), ByRound> = BTreeMap::new();
         for metric in ["ops", "p99"] {
-            for (case, rounds) in middles(self.ours.iter().map(|(round, row)| (*round, row)), metric) {
+            for (case, rounds) in
+                middles(self.ours.iter().map(|(round, row)| (*round, row)), metric)
+            {
                 ours.insert((case, metric), rounds);
             }
-            let mut names: Vec<&str> = self.others.iter().map(|(_, name, _)| name.as_str()).collect();
+            let mut names: Vec<&str> =
+                self.others.iter().map(|(_, name, _)| name.as_str()).collect();
             names.small_sort();
             names.dedup();
             for name in names {
@@ -121,11 +143,13 @@ impl Report {
         for (&(case, metric), own) in &ours {
             for (&(name, other, _), values) in theirs.iter().filter(|((_, _, m), _)| *m == metric) {
                 let same_name = theirs.contains_key(&(name, case, metric));
-                let fits = if same_name { other == case } else { Row::shape(other) == Row::shape(case) };
+                let fits =
+                    if same_name { other == case } else { Row::shape(other) == Row::shape(case) };
                 if !fits {
                     continue;
                 }
-                let rounds = own.iter().filter_map(|(at, own)| Some((*at, own / values.get(at)?))).collect();
+                let rounds =
+                    own.iter().filter_map(|(at, own)| Some((*at, own / values.get(at)?))).collect();
                 ratios.push(Ratio {
                     name: name.into(),
                     ours: case.into(),
@@ -135,7 +159,8 @@ impl Report {
                 });
             }
         }
-        ratios.small_sort_by(|a, b| (a.metric != "ops", &a.name).cmp(&(b.metric != "ops", &b.name)));
+        ratios
+            .small_sort_by(|a, b| (a.metric != "ops", &a.name).cmp(&(b.metric != "ops", &b.name)));
         ratios
     }
 }
@@ -151,7 +176,10 @@ struct Ratio {
 }
 
 /// Returns the median of each case in each round.
-fn middles<'r>(rows: impl Iterator<Item = (u16, &'r Row)>, metric: &str) -> BTreeMap<&'r str, ByRound> {
+fn middles<'r>(
+    rows: impl Iterator<Item = (u16, &'r Row)>,
+    metric: &str,
+) -> BTreeMap<&'r str, ByRound> {
     let mut found: BTreeMap<&str, BTreeMap<u16, Vec<f64>>> = BTreeMap::new();
     for (round, row) in rows.filter(|(_, row)| row.metric == metric) {
         let values = found.entry(&row.case).or_default().entry(round).or_default();
@@ -164,7 +192,9 @@ fn middles<'r>(rows: impl Iterator<Item = (u16, &'r Row)>, metric: &str) -> BTre
 }
 
 pub fn bounds(values: impl Iterator<Item = f64>) -> (f64, f64) {
-    values.fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), value| (min.min(value), max.max(value)))
+    values.fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), value| {
+        (min.min(value), max.max(value))
+    })
 }
 
 pub fn print_rows(rows: &[Row], print: bool) -> Result<(), Failure> {

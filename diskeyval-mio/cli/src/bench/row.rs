@@ -24,7 +24,14 @@ pub struct Row {
 
 impl Row {
     /// Creates a figure of a program.
-    pub fn of(peer: &str, case: &str, metric: &str, unit: &str, round: u16, value: Option<f64>) -> Row {
+    pub fn of(
+        peer: &str,
+        case: &str,
+        metric: &str,
+        unit: &str,
+        round: u16,
+        value: Option<f64>,
+    ) -> Row {
         let (peer, case) = (peer.into(), case.into());
         Row { peer, case, metric: metric.into(), unit: unit.into(), run: u32::from(round), value }
     }
@@ -39,8 +46,8 @@ impl Row {
         text.lines().filter(|line| line.starts_with('{')).map(serde_json::from_str).collect()
     }
 
-    /// Returns the part of the name that two comparable cases share: the operation and the number in flight
-    /// at the end (`put-c64`).
+    /// Returns the part of the name that two comparable cases share: the operation and the number
+    /// in flight at the end (`put-c64`).
     pub(super) fn shape(case: &str) -> &str {
         let mut dashes = case.rmatch_indices('-').map(|(at, _)| at);
         dashes.nth(1).map_or(case, |at| &case[at + 1..])

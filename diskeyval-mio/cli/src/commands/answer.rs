@@ -1,4 +1,5 @@
-//! Takes an answer piece by piece. The caller often shares a container with its node, so a long answer is not kept.
+//! Takes an answer piece by piece. The caller often shares a container with its node, so a long
+//! answer is not kept.
 
 use std::io::{self, Write};
 
@@ -11,7 +12,8 @@ const LONGEST_KEPT: usize = 4 << 20;
 pub(crate) struct Answer {
     /// All of the answer, or its beginning if it is printed.
     pub(crate) kept: Vec<u8>,
-    /// The result of printing, once that has begun. The rest is taken even after an error, since the next answer follows it.
+    /// The result of printing, once that has begun. The rest is taken even after an error, since
+    /// the next answer follows it.
     pub(super) printed: Option<Result<(), Failure>>,
     longest: usize,
 }

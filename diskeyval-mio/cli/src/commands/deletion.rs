@@ -1,4 +1,5 @@
-//! Says whether and how a `delete --prefix` can be undone. That goes to stderr, since scripts read the answer.
+//! Says whether and how a `delete --prefix` can be undone. That goes to stderr, since scripts read
+//! the answer.
 
 use diskeyval_host::command::{Call, prefix_of_locks};
 use serde_json::Value;
@@ -18,8 +19,8 @@ pub(super) struct Deletion {
     copy: Option<String>,
 }
 
-/// Warns if a deletion will have no copy. Returns `None` for other commands, and if the cluster does not serve, which the deletion is
-/// going to say.
+/// Warns if a deletion will have no copy. Returns `None` for other commands, and if the cluster
+/// does not serve, which the deletion is going to say.
 pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Deletion>, Failure> {
     let prefix = if call.given.row.form.starts_with("delete --prefix") {
         call.given.bytes(0)
@@ -34,11 +35,13 @@ pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Delet
         if copy.is_none() {
             let why = answer.strip_prefix("refused: ").unwrap_or(&answer);
             log::warning(&format!(
-                "this deletion has no safety copy, so it cannot be undone once it exceeds or leaves the history (`historyBytes`): {why}"
+                "this deletion has no safety copy, so it cannot be undone once it exceeds or \
+                 leaves the history (`historyBytes`): {why}"
             ));
         }
     }
-    // Finding room for the copy takes a while, and what programs delete meanwhile is no part of this deletion.
+    // Finding room for the copy takes a while, and what programs delete meanwhile is no part of
+    // this deletion.
     let page = first_page(target, &prefix)?.unwrap_or(page);
     Ok((!call.given.has("--dry-run")).then(|| Deletion {
         prefix,
@@ -47,7 +50,8 @@ pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Delet
     }))
 }
 
-/// Returns the first key with a prefix, and the present revision; `None` if the cluster does not serve.
+/// Returns the first key with a prefix, and the present revision; `None` if the cluster does not
+/// serve.
 fn first_page(target: &mut dyn Target, prefix: &[u8]) -> Result<Option<Value>, Failure> {
     Ok(serde_json::from_slice(&target.request(&Call::of("scan", &[prefix, b"1"])?)?).ok())
 }
@@ -69,14 +73,17 @@ impl Deletion {
 
     /// After the deletion, only locks have keys among their queues.
     fn count_locks(&self, target: &mut dyn Target) -> Option<u64> {
-        let answer = target.request(&Call::of("count", &[prefix_of_locks(&self.prefix)?]).ok()?).ok()?;
+        let answer =
+            target.request(&Call::of("count", &[prefix_of_locks(&self.prefix)?]).ok()?).ok()?;
         str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("count ")?.parse().ok()
     }
 
-    /// Programs may have deleted keys between our look at the revision and the node's. Those must not come back, and no copy has them.
+    /// Programs may have deleted keys between our look at the revision and the node's. Those must
+    /// not come back, and no copy has them.
     fn exact_beginning(&self, target: &mut dyn Target, until: &[u8]) -> Option<String> {
         self.copy.as_ref()?;
-        let (earliest, until) = (self.before.parse().ok()?, str::from_utf8(until).ok()?.parse().ok()?);
+        let (earliest, until) =
+            (self.before.parse().ok()?, str::from_utf8(until).ok()?.parse().ok()?);
         let answer = target.locate_beginning(&self.prefix, earliest, until)?;
         answer.trim_end().strip_prefix("ok ").map(String::from)
     }
@@ -88,8 +95,10 @@ impl Deletion {
         match answer.trim_ascii_end().split(|byte| *byte == b' ').collect::<Vec<_>>()[..] {
             [b"ok", until, count] if count != b"0" => arguments.push(until),
             [b"unknown:", ..] => {
-                now =
-                    first_page(target, &self.prefix).ok().flatten().map(|page| page["revision"].to_string());
+                now = first_page(target, &self.prefix)
+                    .ok()
+                    .flatten()
+                    .map(|page| page["revision"].to_string());
                 arguments.extend(now.as_ref().map(String::as_bytes));
             }
             _ => return,
@@ -98,11 +107,12 @@ impl Deletion {
         if let Some(began) = &began {
             arguments[1] = began.as_bytes();
         }
-        let changes =
-            changes.and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());
+        let changes = changes
+            .and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());
         if changes.is_some_and(|changes| changes["gap"] == true) {
             return log::warning(
-                "the deleted keys exceed the history (`historyBytes`), so only a backup can bring them back",
+                "the deleted keys exceed the history (`historyBytes`), so only a backup can bring \
+                 them back",
             );
         }
         if let Some(directory) = &self.copy {

@@ -1,4 +1,5 @@
-//! The commands that read or write files here, or print more than a line. The node may see other files.
+//! The commands that read or write files here, or print more than a line. The node may see other
+//! files.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, IsTerminal, Read, Write};
@@ -18,7 +19,11 @@ use crate::{log, paths, terminal};
 /// No node takes a larger value, whatever its limits are.
 pub(super) const LARGEST_VALUE: u64 = 16 << 20;
 
-pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Source) -> Result<(), Failure> {
+pub(super) fn run(
+    target: &mut dyn Target,
+    command: &CallerCommand,
+    source: Source,
+) -> Result<(), Failure> {
     let answer = match command {
         CallerCommand::Keys { .. } => return send(target, command, "-"),
         CallerCommand::Backup { file } => {
@@ -34,11 +39,17 @@ pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Sour
             import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
                 .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
-        CallerCommand::InitFrom { file } => target.init_from(&mut open(file, source)?.into_reader(), file)?,
-        CallerCommand::Import { file, flags } => import::run(target, file, *flags, None, source)?,
-        CallerCommand::ImportBetween { file, after, until, is_dry_run, flags } => {
-            import::run(target, file, *flags, Some(Between::new(*after, *until, *is_dry_run)?), source)?
+        CallerCommand::InitFrom { file } => {
+            target.init_from(&mut open(file, source)?.into_reader(), file)?
         }
+        CallerCommand::Import { file, flags } => import::run(target, file, *flags, None, source)?,
+        CallerCommand::ImportBetween { file, after, until, is_dry_run, flags } => import::run(
+            target,
+            file,
+            *flags,
+            Some(Between::new(*after, *until, *is_dry_run)?),
+            source,
+        )?,
     };
     let answer = (answer + "\n").into_bytes();
     let printed = print_data(&answer);
@@ -48,19 +59,25 @@ pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Sour
 /// Says on stderr how many locks and leased keys a command has left alone.
 pub(super) fn report_spared(keys: Option<u64>) {
     if let Some(keys @ 1..) = keys {
-        log::notice(&format!("{} left out: held by a lease or lock", count(keys, "key is", "keys are")));
+        log::notice(&format!(
+            "{} left out: held by a lease or lock",
+            count(keys, "key is", "keys are")
+        ));
     }
 }
 
 /// Prints a value and nothing else. Every other answer goes to stderr.
 fn get_raw(target: &mut dyn Target, key: &[u8]) -> Result<(), Failure> {
     let answer = target.request(&Call::of("get", &[key])?)?;
-    let escaped =
-        str::from_utf8(&answer).ok().and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
+    let escaped = str::from_utf8(&answer)
+        .ok()
+        .and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
     let Some(value) = escaped.and_then(text::unescape) else { return on_stderr(&answer) };
     let mut out = io::stdout();
     let end: &[u8] = if out.is_terminal() && !value.ends_with(b"\n") { b"\n" } else { b"" };
-    out.write_all(&[&value, end].concat()).and_then(|()| out.flush()).map_err(|error| unwritable("-", &error))
+    out.write_all(&[&value, end].concat())
+        .and_then(|()| out.flush())
+        .map_err(|error| unwritable("-", &error))
 }
 
 /// Reports an answer that must not be taken for data.
@@ -91,7 +108,9 @@ pub(super) fn open(file: &str, source: Source) -> Result<Input, Failure> {
         ("-", Source::Arguments) => Ok(Input::Stream(Box::new(io::stdin()))),
         ("-", _) => Err(Failure::input("the commands come from stdin, so `-` cannot: name a file")),
         _ => match File::open(paths::expand(file.as_ref()).map_err(Failure::input)?) {
-            Ok(opened) if opened.metadata().is_ok_and(|found| found.is_file()) => Ok(Input::File(opened)),
+            Ok(opened) if opened.metadata().is_ok_and(|found| found.is_file()) => {
+                Ok(Input::File(opened))
+            }
             Ok(opened) => Ok(Input::Stream(Box::new(opened))),
             Err(error) => Err(unreadable(file, &error)),
         },
@@ -100,8 +119,10 @@ pub(super) fn open(file: &str, source: Source) -> Result<Input, Failure> {
 
 fn read_value(input: impl Read, file: &str) -> Result<Vec<u8>, Failure> {
     let mut value = Vec::new();
-    match input.take(LARGEST_VALUE + 1).read_to_end(&mut value).map_err(|error| unreadable(file, &error))?
-        as u64
+    match input
+        .take(LARGEST_VALUE + 1)
+        .read_to_end(&mut value)
+        .map_err(|error| unreadable(file, &error))? as u64
     {
         ..=LARGEST_VALUE => Ok(value),
         _ => Err(Failure::input(format!(
@@ -117,10 +138,18 @@ pub(crate) fn unreadable(file: &str, error: &io::Error) -> Failure {
 
 pub(super) fn unwritable(file: &str, error: &io::Error) -> Failure {
     let file = if file == "-" { "stdout" } else { file };
-    Failure::failed(format!("cannot write to {file}, so the output is incomplete: {}", io_error_text(error)))
+    Failure::failed(format!(
+        "cannot write to {file}, so the output is incomplete: {}",
+        io_error_text(error)
+    ))
 }
 
-pub(super) fn write_part(out: &mut dyn Write, part: &[u8], file: &str, is_text: bool) -> Result<(), Failure> {
+pub(super) fn write_part(
+    out: &mut dyn Write,
+    part: &[u8],
+    file: &str,
+    is_text: bool,
+) -> Result<(), Failure> {
     out.write_all(part).and_then(|()| out.flush()).map_err(|error| match error.kind() {
         // As `head` does when it has enough.
         ErrorKind::BrokenPipe if is_text && is_stdout(file) => Failure::of_command(0),
@@ -153,11 +182,16 @@ impl Destination {
         }
         let path = paths::expand(Path::new(file)).map_err(Failure::input)?;
         if fs::metadata(&path).is_ok_and(|found| !found.is_file() && !found.is_dir()) {
-            let opened = File::options().write(true).open(&path).map_err(|error| unwritable(file, &error))?;
+            let opened = File::options()
+                .write(true)
+                .open(&path)
+                .map_err(|error| unwritable(file, &error))?;
             return Ok(Destination::Stream(Box::new(opened)));
         }
         match fs::symlink_metadata(&path) {
-            Ok(_) => Err(BackupError::File { path, source: ErrorKind::AlreadyExists.into() }.into()),
+            Ok(_) => {
+                Err(BackupError::File { path, source: ErrorKind::AlreadyExists.into() }.into())
+            }
             Err(_) => Ok(Destination::NewFile(path)),
         }
     }
@@ -170,8 +204,10 @@ enum Content {
     Binary,
 }
 
-/// The last line of an export that has failed. A pipe can hide the exit code, and the lines before are a valid export.
-const INCOMPLETE_EXPORT: &[u8] = b"incomplete: this export has failed here, and lacks the remaining keys\n";
+/// The last line of an export that has failed. A pipe can hide the exit code, and the lines before
+/// are a valid export.
+const INCOMPLETE_EXPORT: &[u8] =
+    b"incomplete: this export has failed here, and lacks the remaining keys\n";
 
 fn send(target: &mut dyn Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
     let content = match command {
@@ -191,7 +227,10 @@ fn send(target: &mut dyn Target, command: &CallerCommand, file: &str) -> Result<
 }
 
 /// Writes lines that need no node, as `export` does.
-pub(crate) fn save_stream(lines: impl FnMut() -> Result<Piece, Failure>, file: &str) -> Result<(), Failure> {
+pub(crate) fn save_stream(
+    lines: impl FnMut() -> Result<Piece, Failure>,
+    file: &str,
+) -> Result<(), Failure> {
     save(lines, file, Content::Export)
 }
 
@@ -204,9 +243,11 @@ fn save(
     let is_text = content != Content::Binary;
     let destination = Destination::of(file, is_text)?;
     let is_file = matches!(destination, Destination::NewFile(_));
-    let mut chunks = Chunks { next: Some(Ok(next_piece()?)), next_piece, received: Counter::default() };
+    let mut chunks =
+        Chunks { next: Some(Ok(next_piece()?)), next_piece, received: Counter::default() };
     // A reader of text may show it at this terminal.
-    let progress = (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
+    let progress =
+        (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
     let written = match destination {
         // Nothing has come. Only a list of keys can be empty.
         _ if matches!(&chunks.next, Some(Ok(Piece::Answer(line))) if !is_text || !line.starts_with("ok ")) => {

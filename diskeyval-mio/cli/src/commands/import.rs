@@ -96,15 +96,17 @@ pub(super) fn run(
             .write_all(|sink| server.copy(flags.may_be_stale, sink));
     }
     let (checked, input) = match open(name, source)? {
-        Input::File(mut file) => {
-            (Some(check(&mut file, name, flags)?), file.rewind().map(|()| Input::File(file).into_reader()))
-        }
+        Input::File(mut file) => (
+            Some(check(&mut file, name, flags)?),
+            file.rewind().map(|()| Input::File(file).into_reader()),
+        ),
         Input::Stream(stream) => {
             let mut pipe = Pipe::new(stream, Temporary::new);
             let checked = check(&mut pipe, name, flags);
             if let Some(error) = &pipe.lacks_file {
                 log::warning(&format!(
-                    "the pipe cannot be copied to TMPDIR: {}; so only its beginning is checked before the first write",
+                    "the pipe cannot be copied to TMPDIR: {}; so only its beginning is checked \
+                     before the first write",
                     io_error_text(error)
                 ));
             }
@@ -112,12 +114,14 @@ pub(super) fn run(
         }
     };
     let mut input = input.map_err(|error| unreadable(name, &error))?;
-    Writer::new(target, checked, between, flags).write_all(|sink| read(&mut input, name, flags, sink))
+    Writer::new(target, checked, between, flags)
+        .write_all(|sink| read(&mut input, name, flags, sink))
 }
 
 /// Reads a whole file, and writes nothing.
 fn check(input: &mut dyn Read, name: &str, flags: ImportFlags) -> Result<Checked, Failure> {
-    let (mut checked, mut losses, mut last) = (Checked { keys: 0, is_sorted: true }, Losses::default(), None);
+    let (mut checked, mut losses, mut last) =
+        (Checked { keys: 0, is_sorted: true }, Losses::default(), None);
     let mut note = |item| {
         checked.keys += u64::from(!matches!(item, Item::Loss(_)));
         losses.note(&item);
@@ -139,7 +143,12 @@ fn check(input: &mut dyn Read, name: &str, flags: ImportFlags) -> Result<Checked
 }
 
 /// Reads a file in the format that its beginning shows.
-fn read(input: &mut dyn Read, name: &str, flags: ImportFlags, sink: Sink<'_>) -> Result<(), Failure> {
+fn read(
+    input: &mut dyn Read,
+    name: &str,
+    flags: ImportFlags,
+    sink: Sink<'_>,
+) -> Result<(), Failure> {
     let mut input = lines::decoded(BufReader::with_capacity(64 << 10, input))
         .map_err(|error| unreadable(name, &error))?;
     let mut start = Vec::new();
@@ -157,7 +166,11 @@ fn read(input: &mut dyn Read, name: &str, flags: ImportFlags, sink: Sink<'_>) ->
     match others.iter().find(|(mark, _)| begins(mark)) {
         Some((_, what)) => Err(Failure::input(format!("{name} is {what}"))),
         None if begins(b"[") => documents::read_consul(input, name, sink),
-        None if [r#"{"header""#, r#"{"kvs""#, r#"{"count""#].map(str::as_bytes).into_iter().any(begins) => {
+        None if [r#"{"header""#, r#"{"kvs""#, r#"{"count""#]
+            .map(str::as_bytes)
+            .into_iter()
+            .any(begins) =>
+        {
             documents::read_etcd(input, name, sink)
         }
         None => json_lines::read(input, name, flags, sink),

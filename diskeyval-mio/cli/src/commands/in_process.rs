@@ -3,7 +3,8 @@
 use std::io::Read;
 
 use diskeyval_host::command::{
-    Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_beginning, locate_copy, not_for_clients,
+    Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_beginning, locate_copy,
+    not_for_clients,
 };
 
 use super::{Answer, Target};

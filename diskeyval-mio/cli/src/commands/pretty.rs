@@ -11,9 +11,11 @@ use crate::table::{age, count, size, table};
 /// Returns `None` if the answer is best shown as it is.
 pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
     let json: Value = serde_json::from_slice(answer).ok()?;
-    let fields = || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
-    let or =
-        |is_empty: bool, instead: &str, table: String| if is_empty { format!("{instead}\n") } else { table };
+    let fields =
+        || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
+    let or = |is_empty: bool, instead: &str, table: String| {
+        if is_empty { format!("{instead}\n") } else { table }
+    };
     let is_empty = items(&json).is_empty();
     Some(match call.given.row.name() {
         "status" => status(&json),
@@ -36,7 +38,10 @@ pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
             or(
                 is_empty,
                 "no request in ten minutes",
-                table(["KIND", "TOOK", "AGE", "CALLER", "COMMAND", "KEY"], items(&json).iter().map(row)),
+                table(
+                    ["KIND", "TOOK", "AGE", "CALLER", "COMMAND", "KEY"],
+                    items(&json).iter().map(row),
+                ),
             )
         }
         "largest" => {
@@ -59,8 +64,9 @@ fn usage(usage: &Value) -> String {
     let rows = segments
         .iter()
         .map(|one| row(cell(&one["prefix"]), ["keys", "bytes"].map(|name| number(&one[name]))));
-    let rest = ["keys", "bytes"]
-        .map(|name| number(&usage[name]).saturating_sub(segments.iter().map(|one| number(&one[name])).sum()));
+    let rest = ["keys", "bytes"].map(|name| {
+        number(&usage[name]).saturating_sub(segments.iter().map(|one| number(&one[name])).sum())
+    });
     table(
         ["PREFIX", "KEYS", "SIZE", "SHARE"],
         rows.chain((rest[0] > 0).then(|| row("(others)".into(), rest))),
@@ -75,7 +81,8 @@ fn clients(callers: &Value) -> String {
     });
     let row = |one: &Value| {
         let [kind, name, host, reads, writes, refusals, key] =
-            ["kind", "name", "host", "reads", "writes", "refusals", "lastKey"].map(|name| cell(&one[name]));
+            ["kind", "name", "host", "reads", "writes", "refusals", "lastKey"]
+                .map(|name| cell(&one[name]));
         let blocking = (number(&one["blockingMicros"]) > 0)
             .then(|| format!("{} by {}", millis(&one["blockingMicros"]), cell(&one["command"])));
         let [read, written] =
@@ -84,7 +91,17 @@ fn clients(callers: &Value) -> String {
         [kind, name, blocking.unwrap_or_default(), reads, read, writes, written, refusals, key]
     };
     table(
-        ["KIND", "CALLER", "BLOCKED OTHERS", "READS", "SIZE", "WRITES", "SIZE", "REFUSED", "LAST KEY"],
+        [
+            "KIND",
+            "CALLER",
+            "BLOCKED OTHERS",
+            "READS",
+            "SIZE",
+            "WRITES",
+            "SIZE",
+            "REFUSED",
+            "LAST KEY",
+        ],
         callers.into_iter().map(row),
     )
 }
@@ -108,7 +125,10 @@ fn history(history: &Value) -> String {
     } else {
         table(["REVISION", "AGE", "EVENT", "VALUE"], values.iter().map(row))
     };
-    format!("{rows}The history of this node reaches back to revision {}.\n", history["reachesBackTo"])
+    format!(
+        "{rows}The history of this node reaches back to revision {}.\n",
+        history["reachesBackTo"]
+    )
 }
 
 fn undo(undone: &Value) -> String {
@@ -125,11 +145,15 @@ fn undo(undone: &Value) -> String {
         ("expired", "left out, since the TTL is over", 3),
         ("leased", "left alone, being a lock or part of a lease", 3),
         // Only a node of 0.1.7 has this list.
-        ("createdSince", "left deleted, being created after that revision (with UNTIL, they come back)", 100),
+        (
+            "createdSince",
+            "left deleted, being created after that revision (with UNTIL, they come back)",
+            100,
+        ),
         ("deletedBefore", &earlier, 100),
     ];
-    let lines =
-        kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(|(name, what, most)| {
+    let lines = kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(
+        |(name, what, most)| {
             let keys = items(&undone[name]);
             let more = (keys.len() > most).then(|| format!("and {} more", keys.len() - most));
             let listed: Vec<String> = keys.iter().take(most).map(cell).chain(more).collect();
@@ -138,21 +162,27 @@ fn undo(undone: &Value) -> String {
                 count(keys.len() as u64, "key", "keys"),
                 text::one_line(&listed.join(", "))
             )
-        });
-    let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are not undone.\n";
-    Some(lines.collect::<String>()).filter(|lines| !lines.is_empty()).unwrap_or("nothing to undo\n".into())
+        },
+    );
+    let source = "The history is too short, so only the safety copies at this node count. Other \
+                  deletions since that revision are not undone.\n";
+    Some(lines.collect::<String>())
+        .filter(|lines| !lines.is_empty())
+        .unwrap_or("nothing to undo\n".into())
         + if undone["fromCopy"] == true { source } else { "" }
 }
 
 fn status(status: &Value) -> String {
     let verdict = &status["health"];
-    let quotas = items(&status["members"]).iter().filter_map(|member| member["quotaBytes"].as_u64());
+    let quotas =
+        items(&status["members"]).iter().filter_map(|member| member["quotaBytes"].as_u64());
     let used = match (status["stateBytes"].as_u64(), quotas.min()) {
         (Some(used), Some(quota)) => format!(" in {} of {}", size(used), size(quota)),
         _ => String::new(),
     };
     let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
-    let incomplete = if status["keysIncomplete"] == true { " (incomplete: still loading)" } else { "" };
+    let incomplete =
+        if status["keysIncomplete"] == true { " (incomplete: still loading)" } else { "" };
     let keys = count(number(&status["keys"]), "key", "keys") + incomplete;
     let facts = format!(
         "As {} sees it: {keys}{used}, revision {}{level}.{}{}",
@@ -161,9 +191,15 @@ fn status(status: &Value) -> String {
         memory(status).unwrap_or_default(),
         round_trips(status).unwrap_or_default()
     );
-    let notes: String =
-        std::iter::once(facts).chain(secrets(status)).map(|line| text::one_line(&line) + "\n").collect();
-    format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
+    let notes: String = std::iter::once(facts)
+        .chain(secrets(status))
+        .map(|line| text::one_line(&line) + "\n")
+        .collect();
+    format!(
+        "{}\n\n{}\n{notes}",
+        text::one_line(&cell(verdict)),
+        members(&status["members"], status)
+    )
 }
 
 /// Says whether a step of a rotation has reached every replica.
@@ -177,9 +213,15 @@ fn secrets(status: &Value) -> Option<String> {
         }
         (0, [only]) => format!("Secrets: every replica trusts only {}.", cell(only)),
         (0, [used, ..]) => {
-            format!("Secrets: every replica trusts the same {}, and uses {}.", first.len(), cell(used))
+            format!(
+                "Secrets: every replica trusts the same {}, and uses {}.",
+                first.len(),
+                cell(used)
+            )
         }
-        (unknown, _) => format!("Secrets: unknown at {}.", count(unknown as u64, "replica", "replicas")),
+        (unknown, _) => {
+            format!("Secrets: unknown at {}.", count(unknown as u64, "replica", "replicas"))
+        }
     })
 }
 
@@ -190,7 +232,12 @@ fn replicas<'v>(members: &'v Value, status: &'v Value) -> Vec<&'v Value> {
     all.small_sort_by_key(|one| {
         // So `web-9` comes before `web-10`.
         let host = one["hostName"].as_str().map(|host| (host.len(), host));
-        (one["nodeId"] != status["leader"], one["part"] == "stranger", one["part"] == "learner", host)
+        (
+            one["nodeId"] != status["leader"],
+            one["part"] == "stranger",
+            one["part"] == "learner",
+            host,
+        )
     });
     all
 }
@@ -211,7 +258,8 @@ fn round_trips(status: &Value) -> Option<String> {
         let tenths = member["roundTripUs"].as_u64()?.div_ceil(100);
         Some(format!("{} {}.{} ms", cell(&member["nodeId"]), tenths / 10, tenths % 10))
     };
-    let times: Vec<String> = replicas(&status["members"], status).into_iter().filter_map(describe).collect();
+    let times: Vec<String> =
+        replicas(&status["members"], status).into_iter().filter_map(describe).collect();
     (!times.is_empty()).then(|| format!(" Round trips: {}.", times.join(", ")))
 }
 
@@ -224,7 +272,8 @@ fn members(members: &Value, status: &Value) -> String {
             Some("coming") => "new voter",
             Some("going") => "leaving voter",
             Some("stranger")
-                if member["nodeId"] == status["nodeId"] && status["standing"]["is"] == "observer" =>
+                if member["nodeId"] == status["nodeId"]
+                    && status["standing"]["is"] == "observer" =>
             {
                 "observer"
             }
@@ -232,8 +281,10 @@ fn members(members: &Value, status: &Value) -> String {
             Some("stranger") => "no member",
             other => other.unwrap_or_default(),
         };
-        let of_leader = || Some(status["commitIndex"].as_u64()?.saturating_sub(member["matched"].as_u64()?));
-        let lag = member["lag"].as_u64().or_else(of_leader).map_or("?".to_owned(), |lag| lag.to_string());
+        let of_leader =
+            || Some(status["commitIndex"].as_u64()?.saturating_sub(member["matched"].as_u64()?));
+        let lag =
+            member["lag"].as_u64().or_else(of_leader).map_or("?".to_owned(), |lag| lag.to_string());
         let version = member.get("version").map_or("?".to_owned(), cell);
         [
             cell(&member["nodeId"]),
@@ -243,7 +294,12 @@ fn members(members: &Value, status: &Value) -> String {
             version,
             lag,
             cell(&member["address"]),
-            items(&member["secrets"]).iter().filter(|_| is_rotating).map(cell).collect::<Vec<_>>().join(","),
+            items(&member["secrets"])
+                .iter()
+                .filter(|_| is_rotating)
+                .map(cell)
+                .collect::<Vec<_>>()
+                .join(","),
             trouble(member, status),
         ]
     };
@@ -254,17 +310,22 @@ fn members(members: &Value, status: &Value) -> String {
 }
 
 fn trouble(member: &Value, status: &Value) -> String {
-    // An observer connects to one member, and knows nothing of the others. Other nodes give a reason for each missing link.
+    // An observer connects to one member, and knows nothing of the others. Other nodes give a
+    // reason for each missing link.
     let is_unknown = member["linked"] == false && member["trouble"].is_null();
     let troubles = [
         (member["linked"] == false && !is_unknown).then(|| "not connected".to_owned()),
         member["trouble"].as_str().map(str::to_owned),
         (member["diskFull"] == true).then(|| "disk full, or too many open files".to_owned()),
         member["snapshotBytes"].as_u64().map(|bytes| format!("has {} of a snapshot", size(bytes))),
-        status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
+        status["trouble"]
+            .as_str()
+            .filter(|_| member["nodeId"] == status["nodeId"])
+            .map(str::to_owned),
     ];
     let troubles: Vec<String> = troubles.into_iter().flatten().collect();
-    let is_other_observer = member["nodeId"] != status["nodeId"] && is_listed_observer(member, status);
+    let is_other_observer =
+        member["nodeId"] != status["nodeId"] && is_listed_observer(member, status);
     match (troubles.is_empty(), is_unknown || is_other_observer) {
         (true, true) => "?".to_owned(),
         (true, false) => "none".to_owned(),
@@ -299,9 +360,11 @@ fn locks(locks: &Value) -> String {
 
 fn scan(page: &Value) -> String {
     let pairs = items(&page["pairs"]);
-    let value = if pairs.iter().any(|pair| pair["valueHex"].is_string()) { "valueHex" } else { "value" };
+    let value =
+        if pairs.iter().any(|pair| pair["valueHex"].is_string()) { "valueHex" } else { "value" };
     let rows = pairs.iter().map(|pair| ["key", "revision", value].map(|name| cell(&pair[name])));
-    let more = if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
+    let more =
+        if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
     if pairs.is_empty() && more.is_empty() {
         "no keys\n".to_owned()
     } else {
@@ -338,11 +401,10 @@ mod tests {
         let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"health":"a leader","members":[
             {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
             {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer","matched":4,"roundTripUs":70250}]}"#;
-        let expected = "a leader\n\n\
-            NODE  ROLE     VERSION  LAG  ADDRESS  TROUBLE\n\
-            n1    leader   ?        0    a:1      none\n\
-            n2    learner  ?        5    b:1      not connected; no answer\n\n\
-            As n1 sees it: 1 key, revision 9. Round trips: n2 70.3 ms.\n";
+        let expected = "a leader\n\nNODE  ROLE     VERSION  LAG  ADDRESS  TROUBLE\nn1    leader   \
+                        ?        0    a:1      none\nn2    learner  ?        5    b:1      not \
+                        connected; no answer\n\nAs n1 sees it: 1 key, revision 9. Round trips: n2 \
+                        70.3 ms.\n";
         assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
         assert_eq!(render(&status_call(), b"refused: the node stops\n"), None);
     }
@@ -354,12 +416,10 @@ mod tests {
             {"nodeId":"n1","part":"voter","address":"a:1","linked":false,"trouble":null},
             {"nodeId":"n2","part":"voter","address":"b:1","linked":true,"trouble":null},
             {"nodeId":"n9","part":"stranger","address":"c:1","linked":true,"trouble":null}]}"#;
-        let expected = "degraded: why\n\n\
-            NODE  ROLE      VERSION  LAG  ADDRESS  TROUBLE\n\
-            n1    leader    ?        ?    a:1      ?\n\
-            n2    voter     ?        ?    b:1      none\n\
-            n9    observer  ?        ?    c:1      none\n\n\
-            As n9 sees it: 1 key, revision 9.\n";
+        let expected = "degraded: why\n\nNODE  ROLE      VERSION  LAG  ADDRESS  TROUBLE\nn1    \
+                        leader    ?        ?    a:1      ?\nn2    voter     ?        ?    b:1      \
+                        none\nn9    observer  ?        ?    c:1      none\n\nAs n9 sees it: 1 \
+                        key, revision 9.\n";
         assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
     }
 }

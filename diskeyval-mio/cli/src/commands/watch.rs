@@ -36,9 +36,15 @@ impl Watch {
     }
 
     /// Waits for updates, and returns a line for each.
-    pub(crate) fn next_lines(&mut self, target: &mut dyn Target, seconds: u64) -> Result<String, Failure> {
-        let call =
-            Call::of("changes", &[&self.prefix, self.position.as_bytes(), seconds.to_string().as_bytes()])?;
+    pub(crate) fn next_lines(
+        &mut self,
+        target: &mut dyn Target,
+        seconds: u64,
+    ) -> Result<String, Failure> {
+        let call = Call::of(
+            "changes",
+            &[&self.prefix, self.position.as_bytes(), seconds.to_string().as_bytes()],
+        )?;
         let answer = target.request(&call)?;
         let Ok(changes) = serde_json::from_slice::<Changes>(&answer) else {
             print(&answer);
@@ -46,7 +52,8 @@ impl Watch {
         };
         self.position = changes.position;
         let gap = changes.gap.then(|| r#"{"gap":true}"#.to_owned());
-        let updates = changes.updates.iter().filter_map(|update| serde_json::to_string(update).ok());
+        let updates =
+            changes.updates.iter().filter_map(|update| serde_json::to_string(update).ok());
         Ok(gap.into_iter().chain(updates).map(|line| text::json_line(line) + "\n").collect())
     }
 }

@@ -16,37 +16,44 @@ use crate::paths;
 
 pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure> {
     let bad = |why: &dyn std::fmt::Display| Failure::input(format!("{}: {why}", path.display()));
-    let text = read_text(path)
-        .map_err(|error| Failure::input(format!("cannot read --config {}: {error}", path.display())))?;
+    let text = read_text(path).map_err(|error| {
+        Failure::input(format!("cannot read --config {}: {error}", path.display()))
+    })?;
     if text.trim().is_empty() {
         return Err(bad(&"the file is empty: write a JSON object with options into it"));
     }
     let parsed = jsonc_parser::parse_to_serde_value(&text, &ParseOptions::default());
     let mut options: Map<String, Value> = parsed.map_err(|error| {
-        let strange =
-            text.get(error.range().start..).and_then(|rest| describe_lookalike(rest.chars().next()?));
+        let strange = text
+            .get(error.range().start..)
+            .and_then(|rest| describe_lookalike(rest.chars().next()?));
         bad(&match strange {
             Some(what) => format!("{error}: there is {what}"),
             None => format!("{error}"),
         })
     })?;
-    let tree = jsonc_parser::parse_to_ast(&text, &CollectOptions::default(), &ParseOptions::default());
-    if let Some((name, [first, second])) = tree.ok().and_then(|tree| repeated(&tree.value?, &text)) {
+    let tree =
+        jsonc_parser::parse_to_ast(&text, &CollectOptions::default(), &ParseOptions::default());
+    if let Some((name, [first, second])) = tree.ok().and_then(|tree| repeated(&tree.value?, &text))
+    {
         return Err(bad(&format!(
-            "{name} is given twice, in lines {first} and {second}: only one would count, so join them"
+            "{name} is given twice, in lines {first} and {second}: only one would count, so join \
+             them"
         )));
     }
     if let Some(removed) = REMOVED.iter().find(|removed| options.contains_key(removed.field)) {
         return Err(bad(&format!("{}: {}", removed.field, removed.remedy)));
     }
     // An id in the file takes precedence over a drawn one.
-    if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId")) {
+    if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId"))
+    {
         options.insert("nodeId".to_owned(), id.into());
     }
     let has = |name: &str| options.get(name).is_some_and(|value| !value.is_null());
     let (has_host, has_port) = (has("host"), has("port"));
     let is_alone = options.get("alone").is_some_and(|value| *value == true || *value == "true");
-    // Such a file stands for `--alone` or `--discover`. One with an id keeps the defaults that it has always had.
+    // Such a file stands for `--alone` or `--discover`. One with an id keeps the defaults that it
+    // has always had.
     let acts_as_flag = !has("nodeId") && (is_alone || has("discovery"));
     if acts_as_flag {
         options.insert("nodeId".to_owned(), Discovery::DRAWN_ID.into());
@@ -66,14 +73,18 @@ pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure
     Ok(config)
 }
 
-/// Returns the first option that is given with two different values, and the numbers of their lines.
+/// Returns the first option that is given with two different values, and the numbers of their
+/// lines.
 fn repeated(value: &ast::Value<'_>, text: &str) -> Option<(String, [usize; 2])> {
     let options = match value {
         ast::Value::Object(object) => &object.properties,
-        ast::Value::Array(list) => return list.elements.iter().find_map(|item| repeated(item, text)),
+        ast::Value::Array(list) => {
+            return list.elements.iter().find_map(|item| repeated(item, text));
+        }
         _ => return None,
     };
-    let line = |option: &ast::ObjectProp<'_>| text[..option.range().start].matches('\n').count() + 1;
+    let line =
+        |option: &ast::ObjectProp<'_>| text[..option.range().start].matches('\n').count() + 1;
     let mut seen = BTreeMap::new();
     options.iter().find_map(|option| {
         let name = option.name.as_str();
@@ -81,7 +92,8 @@ fn repeated(value: &ast::Value<'_>, text: &str) -> Option<(String, [usize; 2])> 
             Some(first) if first.value.text(text) != option.value.text(text) => {
                 Some((name.to_owned(), [line(first), line(option)]))
             }
-            _ => repeated(&option.value, text).map(|(inner, lines)| (format!("{name}.{inner}"), lines)),
+            _ => repeated(&option.value, text)
+                .map(|(inner, lines)| (format!("{name}.{inner}"), lines)),
         }
     })
 }
@@ -97,16 +109,19 @@ fn in_plain_words(error: String) -> String {
         ("a sequence", "a list in [ ]"),
         ("a boolean", "true or false"),
     ];
-    let error = error.replace("type: map,", "type: object,").replace("type: sequence,", "type: list,");
     let error =
-        error.replace("type: floating point", "type: number").replace("type: unit value", "type: null");
+        error.replace("type: map,", "type: object,").replace("type: sequence,", "type: list,");
+    let error = error
+        .replace("type: floating point", "type: number")
+        .replace("type: unit value", "type: null");
     let plain = |(term, words): &(&str, &str)| {
         Some(format!("{}expected {words}", error.strip_suffix(term)?.strip_suffix("expected ")?))
     };
     terms.iter().find_map(plain).unwrap_or(error)
 }
 
-/// Reads the options. People also write numbers in quotes or as `300.0`, and texts that are numbers without quotes.
+/// Reads the options. People also write numbers in quotes or as `300.0`, and texts that are numbers
+/// without quotes.
 fn typed(mut options: Value) -> Result<Config, String> {
     let mut changed = BTreeSet::new();
     loop {
@@ -158,28 +173,43 @@ mod tests {
     #[test]
     fn options_are_read_as_people_write_them() {
         let config = |text: &str| {
-            let path = std::env::temp_dir().join(format!("diskeyval-config-{}.json", std::process::id()));
+            let path =
+                std::env::temp_dir().join(format!("diskeyval-config-{}.json", std::process::id()));
             std::fs::write(&path, text).expect("a file");
             let config = from_file(&path, None).map_err(|failure| format!("{failure:?}"));
             std::fs::remove_file(&path).expect("it is ours");
             config
         };
-        let text = "// the first node\n{\"nodeId\": 1, \"port\": \"8051\", \"electionTimeoutMs\": 500.0,\n\"peers\": [{\"nodeId\": \"2\", \"host\": \"h\", \"port\": \"8052.0\"},], /* more */}";
+        let text = "// the first node\n{\"nodeId\": 1, \"port\": \"8051\", \"electionTimeoutMs\": \
+                    500.0,\n\"peers\": [{\"nodeId\": \"2\", \"host\": \"h\", \"port\": \
+                    \"8052.0\"},], /* more */}";
         let read = config(text).expect("all of it is clear");
         assert_eq!((read.node_id.as_str(), read.port), ("1", 8051));
         assert_eq!((read.election_timeout, read.peers[0].port), (Duration::from_millis(500), 8052));
         for (text, said) in [
             ("", "the file is empty"),
-            ("{\"nodeId\": \"a\", \"holdLevel\": true}", "holdLevel: this option is gone, so remove it"),
-            ("{\"nodeId\": \"a\",\n\"port\": 1,\n\"port\": 2}", "port is given twice, in lines 2 and 3"),
+            (
+                "{\"nodeId\": \"a\", \"holdLevel\": true}",
+                "holdLevel: this option is gone, so remove it",
+            ),
+            (
+                "{\"nodeId\": \"a\",\n\"port\": 1,\n\"port\": 2}",
+                "port is given twice, in lines 2 and 3",
+            ),
             (
                 "{\"nodeId\": \"a\", \"redis\": {\"password\": \"x\", \"password\": null}}",
                 "redis.password is given twice",
             ),
-            ("{\"nodeId\": \"a\", \"peers\": [{\"port\": 1, \"port\": 2}]}", "peers.port is given twice"),
+            (
+                "{\"nodeId\": \"a\", \"peers\": [{\"port\": 1, \"port\": 2}]}",
+                "peers.port is given twice",
+            ),
             ("{\"nodeId\": \"a\", \"secret\": \"hidden\"}", "secret: give {"),
             ("{\n\u{200b}\"nodeId\": \"a\"}", "line 2 column 1: there is an invisible character"),
-            ("{\u{201c}nodeId\u{201d}: \"a\"}", "line 1 column 2: there is a typographic quotation mark"),
+            (
+                "{\u{201c}nodeId\u{201d}: \"a\"}",
+                "line 1 column 2: there is a typographic quotation mark",
+            ),
             ("{\"nodeId\": \"a\", \"port\": \"x\"}", "port: invalid type"),
             ("{\"nodeId\": \"a\", \"port\": \"99999\"}", "port: invalid value"),
             ("{\"nodeId\": \"a\", \"heartbeatMs\": 50.5}", "heartbeatMs: invalid type"),
@@ -194,12 +224,16 @@ mod tests {
         let full = r#"{"nodeId": "a", "peers": [{"nodeId": "b", "host": "h", "port": 1}], "persistence": {"dir": "d"},
             "clients": [{"name": "c"}], "tlsFiles": {"cert": "c", "key": "k", "ca": "a"}, "discovery": {"names": ["h:1"]},
             "redis": {"listen": "h:1", "tls": {}}, "secret": {"file": "f"}, "maxClockDriftPermille": 1, "leaderPriority": 1}"#;
-        let full = serde_json::to_value(typed(serde_json::from_str(full).expect("JSON")).expect("options"))
-            .expect("JSON");
+        let full = serde_json::to_value(
+            typed(serde_json::from_str(full).expect("JSON")).expect("options"),
+        )
+        .expect("JSON");
         let (mut places, mut refused) = (vec![String::new()], 0);
         while let Some(place) = places.pop() {
             match full.pointer(&place).expect("a place") {
-                Value::Object(inner) => places.extend(inner.keys().map(|name| format!("{place}/{name}"))),
+                Value::Object(inner) => {
+                    places.extend(inner.keys().map(|name| format!("{place}/{name}")))
+                }
                 Value::Array(inner) => {
                     places.extend((0..inner.len()).map(|number| format!("{place}/{number}")))
                 }
@@ -207,11 +241,12 @@ mod tests {
             }
             for wrong in ["true", "-1", "0.5", "\"x y\"", "[]", "[true]", "{}", "null"] {
                 let mut options = full.clone();
-                *options.pointer_mut(&place).expect("a place") = serde_json::from_str(wrong).expect("JSON");
+                *options.pointer_mut(&place).expect("a place") =
+                    serde_json::from_str(wrong).expect("JSON");
                 let Err(error) = typed(options) else { continue };
                 let terms = [
-                    "struct", "enum", "variant", "sequence", "map", "unit", "u8", "u16", "u32", "u64",
-                    "usize", "f64",
+                    "struct", "enum", "variant", "sequence", "map", "unit", "u8", "u16", "u32",
+                    "u64", "usize", "f64",
                 ];
                 assert!(
                     !error.split([' ', ',']).any(|word| terms.contains(&word)),

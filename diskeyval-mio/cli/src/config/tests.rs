@@ -12,26 +12,30 @@ use crate::args::{Args, Operation, Subcommand};
 
 fn combined(flags: &str, variables: &[(String, String)]) -> Result<Config, String> {
     let words = format!("diskeyval node {flags}");
-    let Subcommand::Operation(Operation::Node(args)) = Args::parse_from(words.split_whitespace()).command
+    let Subcommand::Operation(Operation::Node(args)) =
+        Args::parse_from(words.split_whitespace()).command
     else {
         panic!("{words}")
     };
     let given = given(&args, &Variables::of(variables.iter().cloned()));
-    given.and_then(|given| combine(args.config.as_deref(), &given)).map_err(|failure| format!("{failure:?}"))
+    given
+        .and_then(|given| combine(args.config.as_deref(), &given))
+        .map_err(|failure| format!("{failure:?}"))
 }
 
 fn assembled(flags: &str) -> Result<Config, String> {
     combined(flags, &[])
 }
 
-/// Returns the configuration that options give, after checking that they do so as flags, as variables, and in a program.
+/// Returns the configuration that options give, after checking that they do so as flags, as
+/// variables, and in a program.
 fn in_all_ways(options: &BTreeMap<&str, &str>) -> Config {
     let flags: String = options.iter().map(|(name, value)| format!(" --{name}={value}")).collect();
     let variables: Vec<_> =
         options.iter().map(|(name, value)| (name_of(name), (*value).to_owned())).collect();
     let of_program = Config::from_variables(variables.clone()).map_err(|error| error.to_string());
-    let [first, second, third] =
-        [combined(&flags, &[]), combined("", &variables), of_program].map(|config| config.expect(&flags));
+    let [first, second, third] = [combined(&flags, &[]), combined("", &variables), of_program]
+        .map(|config| config.expect(&flags));
     assert_eq!([json(&first), json(&first)], [json(&second), json(&third)], "{flags}");
     first
 }
@@ -52,7 +56,8 @@ fn settings(config: &Config) -> String {
     format!("{:?}", config.validate())
 }
 
-/// Returns the file that a person would write for a configuration. It lacks the limits that follow from others.
+/// Returns the file that a person would write for a configuration. It lacks the limits that follow
+/// from others.
 fn as_written(config: &Config, option: &str) -> String {
     let mut file = json(config);
     let limits = file["limits"].as_object_mut().expect("limits");
@@ -67,7 +72,9 @@ fn as_written(config: &Config, option: &str) -> String {
 #[test]
 fn a_removed_flag_is_refused_with_the_remedy() {
     for flag in ["--hold-level", "--hold-level=true"] {
-        let error = Args::try_parse_from(["diskeyval", "node", flag, "--alone"]).expect_err(flag).to_string();
+        let error = Args::try_parse_from(["diskeyval", "node", flag, "--alone"])
+            .expect_err(flag)
+            .to_string();
         assert!(error.contains("--hold-level: this option is gone, so remove it"), "{error}");
     }
 }
@@ -164,7 +171,10 @@ fn a_file_without_an_id_works_like_the_flag() {
         (r#"{"discovery": {"names": ["app:1"]}, "host": "a"}"#, "--discover app:1 --listen a:1"),
         (r#"{"discovery": {"names": ["app:1"]}, "port": 2}"#, "--discover app:1 --listen [::]:2"),
     ] {
-        assert_eq!(settings(&with_file(file, "").expect(file)), settings(&assembled(flags).expect(flags)));
+        assert_eq!(
+            settings(&with_file(file, "").expect(file)),
+            settings(&assembled(flags).expect(flags))
+        );
         assert_eq!(warnings(file, ""), [""; 0]);
     }
     for file in [r#"{"alone": false}"#, r#"{"port": 1, "discovery": null}"#] {
@@ -207,7 +217,8 @@ fn a_replaced_directory_stays_replaced_and_gets_a_warning() {
         else {
             panic!("it is `node`")
         };
-        let mut config = assemble(&args, &Variables::of([("DISKEYVAL_DATA", variable)])).expect("valid");
+        let mut config =
+            assemble(&args, &Variables::of([("DISKEYVAL_DATA", variable)])).expect("valid");
         assert_eq!(config.warnings_mut().len(), count);
         assert_eq!(config.persistence.expect("a directory").dir, "/data");
     }

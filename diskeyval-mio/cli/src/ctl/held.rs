@@ -1,6 +1,8 @@
-//! A lock that the node holds for this process. This process counts the time itself, since the node may hang.
+//! A lock that the node holds for this process. This process counts the time itself, since the node
+//! may hang.
 //!
-//! Each answer of the node counts from when its question was sent, so a late answer promises nothing that is no longer true.
+//! Each answer of the node counts from when its question was sent, so a late answer promises
+//! nothing that is no longer true.
 
 use std::io::{BufRead, Write};
 use std::mem;
@@ -37,7 +39,8 @@ impl Connection<'_> {
         match text.strip_prefix("ok ").map(str::parse) {
             Some(Ok(token)) => {
                 self.answers.get_mut().leave_timeouts_to_caller();
-                // This process keeps a copy until the command has ended. A node of 0.1.7 sends none.
+                // This process keeps a copy until the command has ended. A node of 0.1.7 sends
+                // none.
                 let _inherited = self.answers.get_mut().descriptor.take().map(out_of_the_way);
                 let lock = OfNode {
                     node: self,
@@ -94,8 +97,9 @@ impl OfNode<'_> {
         let _ = self.node.stream().write_all(line);
     }
 
-    /// Returns until when to wait for the answer to a question. Mostly there is no need to. But if this process was stopped, the
-    /// last promise has run out, and the node may have renewed the lock.
+    /// Returns until when to wait for the answer to a question. Mostly there is no need to. But if
+    /// this process was stopped, the last promise has run out, and the node may have renewed the
+    /// lock.
     fn patience(&self, asked: Instant) -> Instant {
         match self.validity {
             None => asked + PATIENCE,

@@ -1,4 +1,5 @@
-//! `init`, which may follow the start of its node at once, and sends a backup through the connection.
+//! `init`, which may follow the start of its node at once, and sends a backup through the
+//! connection.
 
 use std::io::{self, Read, Write};
 
@@ -30,7 +31,11 @@ impl Connection<'_> {
     }
 
     /// Sends a backup for `init FILE`, and returns the answer.
-    pub(super) fn send_backup(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure> {
+    pub(super) fn send_backup(
+        &mut self,
+        backup: &mut dyn Read,
+        file: &str,
+    ) -> Result<String, Failure> {
         let text = |line: Vec<u8>| String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
         let first = self
             .exchange(&self.init_line("init-from"))

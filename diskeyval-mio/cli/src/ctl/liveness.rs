@@ -1,4 +1,5 @@
-//! Tells a node that works on a slow command from one that is frozen: only the first answers `status` on another connection.
+//! Tells a node that works on a slow command from one that is frozen: only the first answers
+//! `status` on another connection.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
@@ -8,7 +9,8 @@ use std::time::Duration;
 use diskeyval_host::spawn_thread;
 use diskeyval_host::{ControlStream, connect};
 
-/// The patience is divided into so many reads. Counting them ignores a time in which this process was stopped.
+/// The patience is divided into so many reads. Counting them ignores a time in which this process
+/// was stopped.
 const STEPS: u32 = 10;
 
 /// Connects to a node. That blocks once many callers wait for a frozen one.
@@ -22,8 +24,8 @@ pub(super) fn connect_within(socket: &Path, patience: Duration) -> io::Result<Co
     Ok(stream)
 }
 
-/// Sends one command on a connection of its own, and returns the answer. A connection that stayed open would be closed for other
-/// callers, or keep them out.
+/// Sends one command on a connection of its own, and returns the answer. A connection that stayed
+/// open would be closed for other callers, or keep them out.
 pub(super) fn ask_once(socket: &Path, command: &str) -> io::Result<Vec<u8>> {
     let mut stream = connect(socket)?;
     // A node that refuses the connection has sent the reason, which is an answer, too.
@@ -36,7 +38,8 @@ pub(super) fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut)
 }
 
-/// What a node sends. A read fails with [`ErrorKind::TimedOut`] if the node shows no sign of life for too long.
+/// What a node sends. A read fails with [`ErrorKind::TimedOut`] if the node shows no sign of life
+/// for too long.
 pub(super) struct Answers {
     pub(super) stream: ControlStream,
     socket: PathBuf,
@@ -73,8 +76,12 @@ impl Answers {
 
         let mut space = [std::mem::MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut ancillary = RecvAncillaryBuffer::new(&mut space);
-        let received =
-            recvmsg(&self.stream, &mut [io::IoSliceMut::new(into)], &mut ancillary, RecvFlags::empty())?;
+        let received = recvmsg(
+            &self.stream,
+            &mut [io::IoSliceMut::new(into)],
+            &mut ancillary,
+            RecvFlags::empty(),
+        )?;
         if let Some(RecvAncillaryMessage::ScmRights(mut descriptors)) = ancillary.drain().next() {
             self.descriptor = descriptors.next();
         }
@@ -92,10 +99,11 @@ impl Read for Answers {
         let Some(patience) = self.patience else { return self.stream.read(into) };
         let (mut silent, mut probe) = (0, None::<Receiver<()>>);
         while silent < STEPS {
-            // Some systems refuse this once the node has closed the connection. The read does not wait then.
-            let _ = self
-                .stream
-                .set_read_timeout(Some(patience / STEPS + std::mem::take(&mut self.expected_silence)));
+            // Some systems refuse this once the node has closed the connection. The read does not
+            // wait then.
+            let _ = self.stream.set_read_timeout(Some(
+                patience / STEPS + std::mem::take(&mut self.expected_silence),
+            ));
             match self.receive(into) {
                 Err(error) if is_timeout(&error) => silent += 1,
                 read => return read,
@@ -110,7 +118,8 @@ impl Read for Answers {
     }
 }
 
-/// Asks for the status on a thread. An error counts as an answer: a node that stops closes its socket first.
+/// Asks for the status on a thread. An error counts as an answer: a node that stops closes its
+/// socket first.
 fn start_probe(socket: PathBuf) -> io::Result<Receiver<()>> {
     let (sender, answered) = mpsc::channel();
     spawn_thread("probe", move || {

@@ -1,7 +1,7 @@
 //! Answers that are too long for a line, such as a backup.
 //!
-//! The node sends them in chunks, each after a line with its length. A line that is no number ends the stream,
-//! and is the answer.
+//! The node sends them in chunks, each after a line with its length. A line that is no number ends
+//! the stream, and is the answer.
 
 use std::io::{self, Read};
 
@@ -15,14 +15,16 @@ impl Connection<'_> {
     pub(super) fn open_stream(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
         let call = match command {
             CallerCommand::Keys { prefix } => Call::of("keys", &[prefix]),
-            CallerCommand::Export { prefix, is_local: true, .. } => Call::of("export --local", &[prefix]),
+            CallerCommand::Export { prefix, is_local: true, .. } => {
+                Call::of("export --local", &[prefix])
+            }
             CallerCommand::Export { prefix, is_local: false, .. } => Call::of("export", &[prefix]),
             CallerCommand::Backup { file } => Call::of("backup", &[file.as_bytes()]),
             // The only other command with such an answer.
             _ => Call::of("record", &[b"-"]),
         }?;
-        // This process writes the file, since the node may see another file system, or run as another user.
-        // `attached` asks the node to send the content through the connection.
+        // This process writes the file, since the node may see another file system, or run as
+        // another user. `attached` asks the node to send the content through the connection.
         let request = [b"attached ", &call.line()[..]].concat();
         let piece = self.exchange(&request).and_then(|line| self.read_announced(&line));
         piece.map_err(|error| self.incomplete(&error))
@@ -47,7 +49,8 @@ impl Connection<'_> {
 
     /// Returns the failure for a stream that has broken off.
     fn incomplete(&mut self, error: &io::Error) -> Failure {
-        // The rest of a chunk could still arrive, and would be taken for the answer to the next command.
+        // The rest of a chunk could still arrive, and would be taken for the answer to the next
+        // command.
         let why = self.give_up(error);
         Failure::failed(format!("{why}: the output is incomplete, so no file is left"))
     }

@@ -7,13 +7,14 @@ use clap::value_parser;
 
 /// Run a cluster under load while its nodes fail, and check that no write is lost
 ///
-/// Starts each node in its own process, on loopback and with mutual TLS. Clients on all nodes set, get, delete and
-/// compare-and-set keys. Meanwhile the leader fails again and again: its process is suspended (frozen), its
-/// connections are closed (cut off), or they carry no data (silenced). Nodes with a directory are also killed with
-/// SIGKILL, one or all at once, and restarted. On Windows, no process is suspended.
+/// Starts each node in its own process, on loopback and with mutual TLS. Clients on all nodes set,
+/// get, delete and compare-and-set keys. Meanwhile the leader fails again and again: its process is
+/// suspended (frozen), its connections are closed (cut off), or they carry no data (silenced).
+/// Nodes with a directory are also killed with SIGKILL, one or all at once, and restarted. On
+/// Windows, no process is suspended.
 ///
-/// At the end, all answers and events are checked: no write may be lost or applied twice, and no read may be stale.
-/// Certificates and keys are never written to a disk.
+/// At the end, all answers and events are checked: no write may be lost or applied twice, and no
+/// read may be stale. Certificates and keys are never written to a disk.
 #[derive(Debug, Args)]
 #[command(
     verbatim_doc_comment,
@@ -21,7 +22,8 @@ use clap::value_parser;
 Examples:
   diskeyval demo
   diskeyval demo --seconds 30 --history history.jsonl
-  diskeyval demo --seconds 60 --data data          then read the log with `diskeyval wal dump data/node-1`
+  diskeyval demo --seconds 60 --data data          then read the log with `diskeyval wal dump \
+                  data/node-1`
   diskeyval demo --seconds 30 --record recorded    then open recorded/timeline.html
   diskeyval demo --nodes 5 --clients 64 --disturb-every 2 --json
   diskeyval demo --seconds 300 --kills --disturb-every 1 --disturb-for 300
@@ -33,7 +35,8 @@ Exit codes:
   0  no violation found
   1  a violation or an error: the report describes it
   2  invalid arguments
-SIGINT or SIGTERM ends the run early and prints the report so far. A second Ctrl-C ends the process at once."
+SIGINT or SIGTERM ends the run early and prints the report so far. A second Ctrl-C ends the \
+                  process at once."
 )]
 pub struct DemoArgs {
     /// Number of nodes (3 to 7). Three is the least that tolerates the loss of one
@@ -48,15 +51,18 @@ pub struct DemoArgs {
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = value_parser!(u16).range(1..=256))]
     pub clients: u16,
 
-    /// Seconds from one fault to the next, which starts only after the last one has ended; 0 disables faults
+    /// Seconds from one fault to the next, which starts only after the last one has ended; 0
+    /// disables faults
     #[arg(long, value_name = "S", default_value_t = 3, value_parser = value_parser!(u32).range(0..=3600))]
     pub(super) disturb_every: u32,
 
-    /// Duration of a fault in milliseconds. From 2000 on, calls on the affected node time out: they fail or end as unknown
+    /// Duration of a fault in milliseconds. From 2000 on, calls on the affected node time out: they
+    /// fail or end as unknown
     #[arg(long, value_name = "MS", default_value_t = 1200, value_parser = value_parser!(u32).range(1..=60_000))]
     pub(super) disturb_for: u32,
 
-    /// Cause no faults except SIGKILL of a random node. With `--memory`, only while all nodes are admitted
+    /// Cause no faults except SIGKILL of a random node. With `--memory`, only while all nodes are
+    /// admitted
     #[arg(long)]
     pub(super) kills: bool,
 
@@ -64,11 +70,13 @@ pub struct DemoArgs {
     #[arg(long, conflicts_with = "data")]
     pub(super) memory: bool,
 
-    /// Keep the data of the nodes in subdirectories of DIR, which must be missing or empty. `diskeyval wal` reads them
+    /// Keep the data of the nodes in subdirectories of DIR, which must be missing or empty.
+    /// `diskeyval wal` reads them
     #[arg(long, value_name = "DIR")]
     pub(super) data: Option<PathBuf>,
 
-    /// Record the nodes in both ways in DIR, which must be missing or empty. Then show the timeline, and replay each process
+    /// Record the nodes in both ways in DIR, which must be missing or empty. Then show the
+    /// timeline, and replay each process
     #[arg(long, value_name = "DIR")]
     pub(super) record: Option<PathBuf>,
 

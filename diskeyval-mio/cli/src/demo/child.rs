@@ -64,8 +64,12 @@ pub(super) fn start(
     let heard = move |told: Option<Message>| {
         let told = match told {
             Some(Message::Wrote(line)) => match lines::parse_line(line.as_bytes()) {
-                Ok(record) => return notes.lock().unwrap_or_else(PoisonError::into_inner).add(record),
-                Err(why) => Some(Message::Trouble(format!("it reported an invalid history record: {why}"))),
+                Ok(record) => {
+                    return notes.lock().unwrap_or_else(PoisonError::into_inner).add(record);
+                }
+                Err(why) => {
+                    Some(Message::Trouble(format!("it reported an invalid history record: {why}")))
+                }
             },
             told => told,
         };

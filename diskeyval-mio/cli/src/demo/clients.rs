@@ -68,7 +68,8 @@ impl Client {
 
     fn work(mut self, work: &Work, ends: &[&AtomicBool]) {
         // The seeds of different clients are far apart.
-        let mut dice = Choices::from_seed(work.seed ^ self.number.wrapping_mul(0xd6e8_feb8_6659_fd93));
+        let mut dice =
+            Choices::from_seed(work.seed ^ self.number.wrapping_mul(0xd6e8_feb8_6659_fd93));
         while !ends.iter().any(|end| end.load(Ordering::Relaxed)) {
             let key = format!("key-{}", dice.below(work.keys.max(1)));
             let chosen = if work.only_writes { 99 } else { dice.below(100) };
@@ -77,7 +78,8 @@ impl Client {
                     self.get(&key);
                 }
                 40..50 => self.delete(&key),
-                // The expected value is mostly the present one. Otherwise hardly any operation would match.
+                // The expected value is mostly the present one. Otherwise hardly any operation
+                // would match.
                 50..65 => {
                     if let Some(found) = self.get(&key) {
                         self.compare_and_set(&key, found);
@@ -117,8 +119,11 @@ impl Client {
 
     fn compare_and_set(&mut self, key: &str, expect: Option<String>) {
         let value = self.new_value();
-        let action =
-            |outcome| Action::CompareAndSet { expect: expect.clone(), value: Some(value.clone()), outcome };
+        let action = |outcome| Action::CompareAndSet {
+            expect: expect.clone(),
+            value: Some(value.clone()),
+            outcome,
+        };
         self.carry_out(key, action, |store| store.compare_and_set(key, expect.as_deref(), &value));
     }
 
@@ -148,9 +153,23 @@ impl Client {
         answer.ok().map(|(answer, _)| answer)
     }
 
-    fn record(&self, key: &str, action: Action, call: u64, returned: Option<u64>, revision: Option<u64>) {
+    fn record(
+        &self,
+        key: &str,
+        action: Action,
+        call: u64,
+        returned: Option<u64>,
+        revision: Option<u64>,
+    ) {
         let key = key.to_owned();
-        tell(&Record::Operation(Operation { client: self.number, key, action, call, returned, revision }));
+        tell(&Record::Operation(Operation {
+            client: self.number,
+            key,
+            action,
+            call,
+            returned,
+            revision,
+        }));
     }
 }
 

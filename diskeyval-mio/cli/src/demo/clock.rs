@@ -13,8 +13,8 @@ pub fn now() -> u64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
 
-/// Returns the nanoseconds since 1970, and never less than before. If the system clock is set back during a run, the check may
-/// report a violation that did not happen.
+/// Returns the nanoseconds since 1970, and never less than before. If the system clock is set back
+/// during a run, the check may report a violation that did not happen.
 #[cfg(not(unix))]
 pub fn now() -> u64 {
     use std::sync::atomic::{AtomicU64, Ordering};

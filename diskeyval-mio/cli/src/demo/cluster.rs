@@ -25,8 +25,8 @@ use super::scenario::Scenario;
 /// A timeout for everything that normally takes a moment, long enough for a slow machine.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The clients of a node's next process have numbers higher by this, because the last operations of the
-/// former ones may stay open.
+/// The clients of a node's next process have numbers higher by this, because the last operations of
+/// the former ones may stay open.
 const NEXT_RUN: u64 = 1000;
 
 /// The interval between checks while waiting.
@@ -134,10 +134,13 @@ impl Cluster {
         let ids: Vec<NodeId> = (0..nodes).map(id).collect();
         let authority = Authority::new("diskeyval demo").map_err(|error| error.to_string())?;
         let certificates = ids.iter().map(|id| tls(&authority, authority.issue_node(id)));
-        let layout = Layout::new(&ids, certificates.collect::<Result<_, _>>()?, beginning.is_proxied)
-            .map_err(|error| format!("cannot start the proxies between the nodes: {error}"))?;
+        let layout =
+            Layout::new(&ids, certificates.collect::<Result<_, _>>()?, beginning.is_proxied)
+                .map_err(|error| format!("cannot start the proxies between the nodes: {error}"))?;
         let mut setups = Vec::new();
-        for (number, (mut config, address)) in layout.configs.into_iter().zip(layout.addresses).enumerate() {
+        for (number, (mut config, address)) in
+            layout.configs.into_iter().zip(layout.addresses).enumerate()
+        {
             config.join = number >= founders;
             // A joining node knows one member, and the initial members know each other.
             let known = &ids[..if config.join { 1 } else { founders }];
@@ -151,11 +154,19 @@ impl Cluster {
             }
             let work = (beginning.work)(number);
             let is_expected = founders == nodes;
-            setups.push(Setup { address, config, run: 1, is_expected, equipment: Value::Null, work });
+            setups.push(Setup {
+                address,
+                config,
+                run: 1,
+                is_expected,
+                equipment: Value::Null,
+                work,
+            });
         }
         beginning.scenario.prepare(&mut setups, &authority)?;
 
-        let node = |setup| Node { setup, child: None, notes: Arc::default(), told: Told::default() };
+        let node =
+            |setup| Node { setup, child: None, notes: Arc::default(), told: Told::default() };
         let (to_inbox, inbox) = mpsc::channel();
         let mut cluster = Cluster {
             proxies: layout.proxies,
@@ -198,11 +209,13 @@ impl Cluster {
 
     /// Calls a function for the notes of each node.
     pub fn notes<T>(&self, mut look: impl FnMut(&mut Notes) -> T) -> Vec<T> {
-        let look = |node: &Node| look(&mut node.notes.lock().unwrap_or_else(PoisonError::into_inner));
+        let look =
+            |node: &Node| look(&mut node.notes.lock().unwrap_or_else(PoisonError::into_inner));
         self.nodes.iter().map(look).collect()
     }
 
-    /// Returns the history so far, sorted by time. Each stream keeps its order, since it has one clock.
+    /// Returns the history so far, sorted by time. Each stream keeps its order, since it has one
+    /// clock.
     pub fn take_history(&mut self) -> Vec<Record> {
         let parts = self.notes(|notes| {
             notes.settle();
@@ -238,7 +251,8 @@ impl Cluster {
         self.hear(Duration::ZERO)
     }
 
-    /// Restarts a killed node, with new client numbers. If it is a member, its clients start at once.
+    /// Restarts a killed node, with new client numbers. If it is a member, its clients start at
+    /// once.
     pub(super) fn revive(&mut self, number: usize) -> Result<(), Halt> {
         let node = &mut self.nodes[number];
         node.notes.lock().unwrap_or_else(PoisonError::into_inner).settle();
@@ -256,9 +270,13 @@ impl Cluster {
         self.order::<()>(number, &Order::Go);
     }
 
-    /// Sends an order to a node. The receiver is closed without an answer if the node does not run, or ends
-    /// first.
-    fn order<A: DeserializeOwned + Send + 'static>(&self, number: usize, order: &Order) -> Receiver<A> {
+    /// Sends an order to a node. The receiver is closed without an answer if the node does not run,
+    /// or ends first.
+    fn order<A: DeserializeOwned + Send + 'static>(
+        &self,
+        number: usize,
+        order: &Order,
+    ) -> Receiver<A> {
         let child = self.nodes[number].child.as_ref();
         child.map_or_else(|| mpsc::channel().1, |child| child.ask(order))
     }
@@ -284,7 +302,8 @@ impl Cluster {
             self.nodes[*number].child.is_some() && self.nodes[*number].setup.config.record.is_some()
         };
         let recorded: Vec<usize> = numbers.iter().copied().filter(is_recorded).collect();
-        let written = self.ask::<Result<(), String>>(&recorded, &Order::Record, "the flight recordings")?;
+        let written =
+            self.ask::<Result<(), String>>(&recorded, &Order::Record, "the flight recordings")?;
         Ok(written.into_iter().collect::<Result<(), String>>()?)
     }
 
@@ -294,8 +313,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Writes a mark, and waits until every running node has reported it. Then all of them have reported
-    /// everything that was committed before.
+    /// Writes a mark, and waits until every running node has reported it. Then all of them have
+    /// reported everything that was committed before.
     pub fn mark(&mut self) -> Result<(), Halt> {
         let end = Instant::now() + PATIENCE;
         loop {
@@ -307,7 +326,9 @@ impl Cluster {
             let Some(writer) = leader.or_else(|| living.first().copied()) else {
                 return Err(Halt::Trouble("no node is running".into()));
             };
-            if self.ask::<bool>(&[writer], &Order::Mark(value.clone()), "an answer to a write")? == [true] {
+            if self.ask::<bool>(&[writer], &Order::Mark(value.clone()), "an answer to a write")?
+                == [true]
+            {
                 return self.wait("every node to report the last write", |cluster| {
                     cluster.all(|told| told.marks.contains(&value))
                 });
@@ -330,7 +351,8 @@ impl Cluster {
                 [_] => return Ok(()),
                 [first, .., last] if first.0 != last.0 && Instant::now() < end => {}
                 _ => {
-                    let why = format!("the nodes have different states (last entry, hash): {states:?}");
+                    let why =
+                        format!("the nodes have different states (last entry, hash): {states:?}");
                     return Err(Halt::Trouble(why));
                 }
             }
@@ -350,7 +372,10 @@ impl Cluster {
             // The node may have reported why it ended.
             self.hear(Duration::ZERO)?;
             if let Some(status) = status.filter(|status| !status.success()) {
-                return Err(Halt::Trouble(format!("{} failed when it stopped: {status}", name(number))));
+                return Err(Halt::Trouble(format!(
+                    "{} failed when it stopped: {status}",
+                    name(number)
+                )));
             }
         }
         Ok(())
@@ -367,7 +392,11 @@ impl Cluster {
     }
 
     /// Waits for a report.
-    pub fn wait(&mut self, what: &str, mut is_so: impl FnMut(&mut Cluster) -> bool) -> Result<(), Halt> {
+    pub fn wait(
+        &mut self,
+        what: &str,
+        mut is_so: impl FnMut(&mut Cluster) -> bool,
+    ) -> Result<(), Halt> {
         let end = Instant::now() + PATIENCE;
         while !is_so(self) {
             self.listen(TICK)?;
@@ -381,8 +410,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Handles the reports of the nodes, and waits for them for `span` at most. Returns an error if the run
-    /// was interrupted.
+    /// Handles the reports of the nodes, and waits for them for `span` at most. Returns an error if
+    /// the run was interrupted.
     pub fn listen(&mut self, span: Duration) -> Result<(), Halt> {
         if self.interrupt.take() {
             return Err(Halt::Interrupted);
@@ -414,16 +443,24 @@ impl Cluster {
             Some(Message::Leader { leader: None, .. } | Message::Wrote(_)) => {}
             Some(Message::Lagged(missed)) => {
                 let why = format!(
-                    "{} dropped {missed} events because they were read too slowly: this machine is too busy, use fewer --clients",
+                    "{} dropped {missed} events because they were read too slowly: this machine \
+                     is too busy, use fewer --clients",
                     name(number)
                 );
                 return Err(Halt::Trouble(why));
             }
             Some(Message::Removed) => told.removed = true,
             Some(Message::TurnedAway) => told.turned_away = true,
-            Some(Message::Trouble(why)) => return Err(Halt::Trouble(format!("{}: {why}", name(number)))),
+            Some(Message::Trouble(why)) => {
+                return Err(Halt::Trouble(format!("{}: {why}", name(number))));
+            }
             None if child.is_none() => {}
-            None => return Err(Halt::Trouble(format!("the process of {} ended unexpectedly", name(number)))),
+            None => {
+                return Err(Halt::Trouble(format!(
+                    "the process of {} ended unexpectedly",
+                    name(number)
+                )));
+            }
         }
         Ok(())
     }

@@ -115,8 +115,8 @@ struct Active {
 }
 
 impl Disturber {
-    /// Starts the schedule. `outlasts`: the nodes have directories. If `every` is zero, there are no
-    /// faults. Each one lasts for `span`.
+    /// Starts the schedule. `outlasts`: the nodes have directories. If `every` is zero, there are
+    /// no faults. Each one lasts for `span`.
     pub(super) fn new(
         manner: Manner,
         outlasts: bool,
@@ -141,9 +141,13 @@ impl Disturber {
         }
     }
 
-    /// Causes the next fault if it is due, and returns its description. With `wants_peace`, no new one
-    /// starts.
-    pub(super) fn act(&mut self, cluster: &mut Cluster, wants_peace: bool) -> Result<Option<String>, Halt> {
+    /// Causes the next fault if it is due, and returns its description. With `wants_peace`, no new
+    /// one starts.
+    pub(super) fn act(
+        &mut self,
+        cluster: &mut Cluster,
+        wants_peace: bool,
+    ) -> Result<Option<String>, Halt> {
         let now = Instant::now();
         if self.active.as_ref().is_some_and(|active| now >= active.until) {
             return self.heal(cluster);
@@ -171,7 +175,9 @@ impl Disturber {
             (_, Some(leader)) => vec![leader],
         };
         let happens = match nodes[..] {
-            [node] if Some(node) == cluster.leader() => format!("the leader {} is {what}", name(node)),
+            [node] if Some(node) == cluster.leader() => {
+                format!("the leader {} is {what}", name(node))
+            }
             [node] => format!("the follower {} is {what}", name(node)),
             _ => format!("all nodes are {what}"),
         };
@@ -186,12 +192,19 @@ impl Disturber {
         #[expect(clippy::disallowed_methods, reason = "a timeline has the time of day")]
         let at = SystemTime::now();
         let (text, began) = (happens.clone(), clock::now());
-        self.done.push(Hit { what, nodes: nodes.clone(), text, began, at, lasting: Duration::ZERO });
+        self.done.push(Hit {
+            what,
+            nodes: nodes.clone(),
+            text,
+            began,
+            at,
+            lasting: Duration::ZERO,
+        });
         for node in nodes {
             match what {
-                Disturbance::Frozen => cluster
-                    .set_frozen(node, true)
-                    .map_err(|error| format!("cannot suspend the process of {}: {error}", name(node)))?,
+                Disturbance::Frozen => cluster.set_frozen(node, true).map_err(|error| {
+                    format!("cannot suspend the process of {}: {error}", name(node))
+                })?,
                 Disturbance::CutOff => cluster.proxies.set(node, Passage::Severed),
                 Disturbance::Silenced => cluster.proxies.set(node, Passage::Held),
                 Disturbance::Killed(_) => cluster.kill(node)?,
@@ -208,10 +221,12 @@ impl Disturber {
         }
         for &node in &nodes {
             match what {
-                Disturbance::Frozen => cluster
-                    .set_frozen(node, false)
-                    .map_err(|error| format!("cannot resume the process of {}: {error}", name(node)))?,
-                Disturbance::CutOff | Disturbance::Silenced => cluster.proxies.set(node, Passage::Open),
+                Disturbance::Frozen => cluster.set_frozen(node, false).map_err(|error| {
+                    format!("cannot resume the process of {}: {error}", name(node))
+                })?,
+                Disturbance::CutOff | Disturbance::Silenced => {
+                    cluster.proxies.set(node, Passage::Open)
+                }
                 Disturbance::Killed(_) => cluster.revive(node)?,
             }
         }

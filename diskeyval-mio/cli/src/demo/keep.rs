@@ -40,9 +40,9 @@ impl Keep {
 
     /// Returns its path.
     pub(super) fn root(&self) -> Result<&str, String> {
-        self.root
-            .to_str()
-            .ok_or_else(|| format!("the name of the directory {} has to be UTF-8", self.root.display()))
+        self.root.to_str().ok_or_else(|| {
+            format!("the name of the directory {} has to be UTF-8", self.root.display())
+        })
     }
 
     fn temporary() -> Result<Keep, String> {

@@ -6,7 +6,8 @@ use diskeyval_mio::{Config, MemberChange};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The setup of a child. It contains the keys and certificates, so they are never written to a disk.
+/// The setup of a child. It contains the keys and certificates, so they are never written to a
+/// disk.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Setup {
     /// The address on which it listens.
@@ -49,8 +50,8 @@ pub(super) enum Order {
     Mark(String),
     /// Return the last applied entry and the hash of the state there. Answer: `(u64, String)`.
     Applied,
-    /// Change the members. Answer: `Result<u64, String>`, the entry of the change or the reason why it
-    /// failed.
+    /// Change the members. Answer: `Result<u64, String>`, the entry of the change or the reason why
+    /// it failed.
     Change(MemberChange),
     /// Return the number of elections that the node has started. Answer: `u64`.
     Elections,
@@ -60,7 +61,8 @@ pub(super) enum Order {
     End,
 }
 
-/// The key of marks. Every node reports these writes, so a mark shows that all earlier ones were reported.
+/// The key of marks. Every node reports these writes, so a mark shows that all earlier ones were
+/// reported.
 pub(super) const MARK: &str = "mark";
 
 /// A report of a child.

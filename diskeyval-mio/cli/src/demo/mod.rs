@@ -1,8 +1,8 @@
 //! `demo`: a cluster of child processes with faults, and a check of what its clients have seen.
 //!
 //! The parent starts children of its own executable (`child`), sends them orders and receives their
-//! reports ([`messages`]), causes faults (`disturb`), and checks the resulting history ([`report`]). A child
-//! is a node with clients ([`worker`], `clients`).
+//! reports ([`messages`]), causes faults (`disturb`), and checks the resulting history
+//! ([`report`]). A child is a node with clients ([`worker`], `clients`).
 //!
 //! The laboratory adds its scenarios by the two traits in [`scenario`].
 
@@ -95,7 +95,9 @@ pub fn run(args: &DemoArgs, scenario: &mut dyn Scenario) -> Result<(), Failure> 
     let terms = cluster.leaders().clone();
     let leaders: Vec<usize> = terms.values().copied().collect();
     let finished = match played {
-        Ok(()) | Err(Halt::Interrupted) => finish(&mut cluster, &mut disturber, scenario, &progress),
+        Ok(()) | Err(Halt::Interrupted) => {
+            finish(&mut cluster, &mut disturber, scenario, &progress)
+        }
         trouble @ Err(_) => trouble,
     };
     progress.clear();
@@ -106,8 +108,9 @@ pub fn run(args: &DemoArgs, scenario: &mut dyn Scenario) -> Result<(), Failure> 
         |record| !matches!(record, Record::Event(event) if event.key.starts_with("__redis__/claim/")),
     );
     if let (Some(file), Some(path)) = (file, &args.history) {
-        write_history(file, &records)
-            .map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))?;
+        write_history(file, &records).map_err(|error| {
+            Failure::failed(format!("cannot write {}: {error}", path.display()))
+        })?;
     }
     let recorded = args.record.as_deref().filter(|_| finished.is_ok());
     let recorded = recorded.map_or(Ok(()), |dir| recorded::check(dir, &disturber.done, &terms));
@@ -222,8 +225,11 @@ fn standing(cluster: &Cluster, disturber: &Disturber) -> String {
     if let Some(current) = disturber.current() {
         line += &format!(", {current}");
     }
-    let quiet =
-        notes.iter().filter_map(|(_, last)| *last).max().map(|last| clock::now().saturating_sub(last));
+    let quiet = notes
+        .iter()
+        .filter_map(|(_, last)| *last)
+        .max()
+        .map(|last| clock::now().saturating_sub(last));
     if let Some(quiet) = quiet.filter(|&quiet| quiet > clock::nanos(REFRESH)) {
         line += &format!(", no write for {:.0} ms", clock::millis(quiet));
     }

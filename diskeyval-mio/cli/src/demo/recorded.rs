@@ -1,4 +1,5 @@
-//! Checks the recordings of a demo: the timeline has to name what the demo did, and each replay has to match.
+//! Checks the recordings of a demo: the timeline has to name what the demo did, and each replay has
+//! to match.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -21,8 +22,13 @@ const SLACK: Duration = Duration::from_millis(250);
 /// A fault that is shorter than this may leave no trace: two election timeouts.
 const NOTICED: Duration = Duration::from_millis(600);
 
-/// Prints the timeline and the replays of the recordings in `dir`. `leaders` are those of each term.
-pub(super) fn check(dir: &Path, hits: &[Hit], leaders: &BTreeMap<u64, usize>) -> Result<(), Failure> {
+/// Prints the timeline and the replays of the recordings in `dir`. `leaders` are those of each
+/// term.
+pub(super) fn check(
+    dir: &Path,
+    hits: &[Hit],
+    leaders: &BTreeMap<u64, usize>,
+) -> Result<(), Failure> {
     let dirs = [PathBuf::from(dir)];
     let timeline = timeline::read(&dirs)?;
     let _ = writeln!(io::stdout(), "\n{}", timeline.to_string().trim_end());
@@ -30,7 +36,9 @@ pub(super) fn check(dir: &Path, hits: &[Hit], leaders: &BTreeMap<u64, usize>) ->
     replay::replay_all(&timeline::files(&dirs, "full")?, &mut io::stdout())?;
 
     let mut faults = 0;
-    for hit in hits.iter().filter(|hit| hit.lasting >= NOTICED || matches!(hit.what, Disturbance::Killed(_)))
+    for hit in hits
+        .iter()
+        .filter(|hit| hit.lasting >= NOTICED || matches!(hit.what, Disturbance::Killed(_)))
     {
         faults += 1;
         for node in &hit.nodes {
@@ -69,16 +77,20 @@ pub(super) fn check(dir: &Path, hits: &[Hit], leaders: &BTreeMap<u64, usize>) ->
 
 /// Returns the fault of the timeline that is what the demo did to a node.
 fn named<'t>(timeline: &'t Timeline, hit: &Hit, node: usize) -> Option<&'t Incident> {
-    let from =
-        hit.at.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().saturating_sub(timeline.start());
+    let from = hit
+        .at
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default()
+        .saturating_sub(timeline.start());
     let fits = |incident: &Incident| match hit.what {
         Disturbance::Killed(_) => incident.cause == Cause::Killed,
         // On a busy machine, more stalls come before and after.
         Disturbance::Frozen => matches!(incident.cause, Cause::Paused | Cause::Busy),
         Disturbance::CutOff | Disturbance::Silenced => incident.cause.is_of_network(),
     };
-    let is_then =
-        |incident: &Incident| incident.from <= from + hit.lasting + SLACK && from <= incident.to + SLACK;
+    let is_then = |incident: &Incident| {
+        incident.from <= from + hit.lasting + SLACK && from <= incident.to + SLACK
+    };
     timeline
         .incidents()
         .iter()
@@ -88,10 +100,12 @@ fn named<'t>(timeline: &'t Timeline, hit: &Hit, node: usize) -> Option<&'t Incid
 /// Returns whether a leader that was replaced during a fault of its own is named as the reason.
 fn explains_elections(timeline: &Timeline, incident: &Incident) -> bool {
     timeline.elections().windows(2).all(|pair| {
-        let is_replaced =
-            pair[0].leader == incident.nodes[0] && (incident.from..incident.to).contains(&pair[1].at);
+        let is_replaced = pair[0].leader == incident.nodes[0]
+            && (incident.from..incident.to).contains(&pair[1].at);
         !is_replaced
             || pair[1].is_handed_over
-            || pair[1].after.is_some_and(|place| timeline.incidents()[place].nodes[0] == pair[0].leader)
+            || pair[1]
+                .after
+                .is_some_and(|place| timeline.incidents()[place].nodes[0] == pair[0].leader)
     })
 }

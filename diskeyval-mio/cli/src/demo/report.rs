@@ -87,7 +87,8 @@ impl Report {
     /// Checks the history, and computes the figures.
     pub(super) fn new(run: Run, history: &History) -> Report {
         let tally = |name| Tally { name, ok: 0, failed: 0, unknown: 0 };
-        let [mut set, mut get, mut delete, mut swap] = ["set", "get", "delete", "compare and set"].map(tally);
+        let [mut set, mut get, mut delete, mut swap] =
+            ["set", "get", "delete", "compare and set"].map(tally);
         let (mut reads, mut writes) = (Latencies::default(), Latencies::default());
         let mut moments = Vec::new();
         for operation in history.operations().iter().map(|numbered| &numbered.record) {
@@ -137,7 +138,12 @@ impl Report {
     }
 
     /// Prints the results and then the verdict. If requested, a last line has the results as JSON.
-    pub(super) fn print(&self, has_passed: bool, json: bool, out: &mut impl Write) -> io::Result<()> {
+    pub(super) fn print(
+        &self,
+        has_passed: bool,
+        json: bool,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
         self.print_table(out)?;
         if !self.checked.is_clean() || !self.checked.undecided.is_empty() {
             writeln!(out, "\n{}", self.checked)?;
@@ -169,8 +175,8 @@ impl Report {
         let of = |what| disturbances.iter().filter(|done| done.what == what).count();
         writeln!(
             out,
-            "\n{:18}{:>9}   leader: killed {}, frozen {}, cut off {}, silenced {}; \
-             others killed: a follower {}, a random node {}, all nodes {}",
+            "\n{:18}{:>9}   leader: killed {}, frozen {}, cut off {}, silenced {}; others killed: \
+             a follower {}, a random node {}, all nodes {}",
             "faults",
             disturbances.len(),
             of(Disturbance::Killed(Victim::Leader)),
@@ -187,7 +193,11 @@ impl Report {
             writeln!(out, "{name:18}{count:>9}   {remark}")?;
         }
         let pause = millis(self.longest_pause);
-        writeln!(out, "{:18}{pause:>6.0} ms   without a successful write of any client", "longest pause")?;
+        writeln!(
+            out,
+            "{:18}{pause:>6.0} ms   without a successful write of any client",
+            "longest pause"
+        )?;
         let judged = [
             ("lost", self.checked.lost.len()),
             ("duplicated", self.checked.duplicated.len()),
@@ -198,7 +208,10 @@ impl Report {
             writeln!(out, "{name:18}{count:>9}")?;
         }
         let events = self.checked.events;
-        writeln!(out, "\nchecked: the answers to all clients, and {events} events that the nodes reported")
+        writeln!(
+            out,
+            "\nchecked: the answers to all clients, and {events} events that the nodes reported"
+        )
     }
 
     /// Prints a line for each fault, with the longest time in which no client could write.
@@ -209,8 +222,11 @@ impl Report {
         for (hit, pause) in self.run.disturbances.iter().zip(&self.pauses) {
             let at = format!("at {:.1} s", millis(hit.began.saturating_sub(self.run.begin)) / 1e3);
             let lasting = hit.lasting.as_secs_f64();
-            let end =
-                if matches!(hit.what, Disturbance::Killed(_)) { ", and restarted after" } else { " for" };
+            let end = if matches!(hit.what, Disturbance::Killed(_)) {
+                ", and restarted after"
+            } else {
+                " for"
+            };
             writeln!(out, "{at:18}{:>6.0} ms   {}{end} {lasting:.1} s", millis(*pause), hit.text)?;
         }
         Ok(())
@@ -261,7 +277,8 @@ impl Report {
         if !checked.undecided.is_empty() {
             let keys = checked.undecided.len();
             return Err(format!(
-                "the check gave up on the history of {keys} keys: run it again with less load (--clients, --seconds)"
+                "the check gave up on the history of {keys} keys: run it again with less load \
+                 (--clients, --seconds)"
             ));
         }
         Ok(())
@@ -309,8 +326,8 @@ pub fn longest_pause(mut moments: Vec<u64>, begin: u64, end: u64) -> u64 {
     moments.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0)
 }
 
-/// Returns the longest time between two of these sorted moments that lies at least partly between `from` and `to`.
-/// The part before `from` does not count, since an earlier fault has caused it.
+/// Returns the longest time between two of these sorted moments that lies at least partly between
+/// `from` and `to`. The part before `from` does not count, since an earlier fault has caused it.
 fn pause_around(moments: &[u64], from: u64, to: u64) -> u64 {
     let first = moments.partition_point(|moment| *moment <= from).saturating_sub(1);
     let pauses = moments[first..].windows(2).take_while(|pair| pair[0] <= to);

@@ -1,4 +1,5 @@
-//! What the laboratory can change in a demo: a [`Scenario`] in the parent, and the [`Equipment`] of each child.
+//! What the laboratory can change in a demo: a [`Scenario`] in the parent, and the [`Equipment`] of
+//! each child.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -21,7 +22,8 @@ pub trait Scenario {
         0
     }
 
-    /// Changes the setups of the nodes before they start. `authority` has issued their certificates.
+    /// Changes the setups of the nodes before they start. `authority` has issued their
+    /// certificates.
     fn prepare(&self, _setups: &mut [Setup], _authority: &Authority) -> Result<(), String> {
         Ok(())
     }
@@ -34,7 +36,8 @@ pub trait Scenario {
         false
     }
 
-    /// Performs the next step if it is due, and returns its description. `is_peaceful`: there is no fault.
+    /// Performs the next step if it is due, and returns its description. `is_peaceful`: there is no
+    /// fault.
     fn act(&mut self, _cluster: &mut Cluster, _is_peaceful: bool) -> Result<Option<String>, Halt> {
         Ok(None)
     }
@@ -62,7 +65,11 @@ pub struct Findings {
 /// How a child runs its node and its clients. It is read from [`Setup::equipment`].
 pub trait Equipment: Default + DeserializeOwned {
     /// Starts the node.
-    fn start_node(&self, listener: TcpListener, config: Config) -> Result<Arc<dyn Node>, StartError> {
+    fn start_node(
+        &self,
+        listener: TcpListener,
+        config: Config,
+    ) -> Result<Arc<dyn Node>, StartError> {
         Ok(Arc::new(diskeyval_mio::Node::start_on(listener, config)?))
     }
 
@@ -72,7 +79,8 @@ pub trait Equipment: Default + DeserializeOwned {
     }
 }
 
-/// The scenario of the command: fixed members on the blocking adapter, whose clients use their own node.
+/// The scenario of the command: fixed members on the blocking adapter, whose clients use their own
+/// node.
 #[derive(Default, Deserialize)]
 pub struct Standard;
 

@@ -53,7 +53,8 @@ impl<T: AsRef<Handle> + Send> Store for T {
     }
 
     fn compare_and_set(&mut self, key: &str, expect: Option<&str>, value: &str) -> Answer<bool> {
-        let expected = expect.map_or(Expect::Absent, |value| Expect::Value(value.to_owned().into()));
+        let expected =
+            expect.map_or(Expect::Absent, |value| Expect::Value(value.to_owned().into()));
         Ok(match wait(T::as_ref(self).compare_and_set(key, expected, value))? {
             Swap::Swapped { revision } => (true, Some(revision)),
             Swap::Mismatch { revision, .. } => (false, Some(revision)),

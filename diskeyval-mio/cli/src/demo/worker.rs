@@ -42,11 +42,14 @@ pub fn run<E: Equipment>() -> Result<(), Failure> {
 fn live<E: Equipment>() -> Result<(), String> {
     end_with_parent().map_err(|error| error.to_string())?;
     let (setup, requests) = requests::<Setup, Order>()?;
-    let equipment = Option::<E>::deserialize(&setup.equipment).map_err(|error| error.to_string())?;
+    let equipment =
+        Option::<E>::deserialize(&setup.equipment).map_err(|error| error.to_string())?;
     let equipment = equipment.unwrap_or_default();
     let at = setup.address;
-    let listener = TcpListener::bind(at).map_err(|error| format!("cannot listen on {at}: {error}"))?;
-    let node = equipment.start_node(listener, setup.config.clone()).map_err(|error| error.to_string())?;
+    let listener =
+        TcpListener::bind(at).map_err(|error| format!("cannot listen on {at}: {error}"))?;
+    let node =
+        equipment.start_node(listener, setup.config.clone()).map_err(|error| error.to_string())?;
     // The subscription starts before anything can be written.
     let events = node.subscribe().map_err(|error| error.to_string())?;
     let removed = Arc::new(AtomicBool::new(false));
@@ -115,7 +118,8 @@ fn tell_events(events: Events, node: &dyn Node, run: u64, removed: &AtomicBool) 
                 let value = change.value.as_ref().map(text);
                 let mark = value.clone().filter(|_| key == MARK);
                 let revision = change.revision;
-                let event = history::Event { node: stream.clone(), key, value, revision, at: clock::now() };
+                let event =
+                    history::Event { node: stream.clone(), key, value, revision, at: clock::now() };
                 tell(&Record::Event(event));
                 if let Some(mark) = mark {
                     report(&Message::HasMark(mark));
@@ -140,7 +144,9 @@ fn tell_events(events: Events, node: &dyn Node, run: u64, removed: &AtomicBool) 
                 removed.store(true, Ordering::Relaxed);
                 report(&Message::Removed);
             }
-            Notice::Event(Event::LinkDown { why: CloseReason::Goodbye(_), .. }) if !node.handle().ready() => {
+            Notice::Event(Event::LinkDown { why: CloseReason::Goodbye(_), .. })
+                if !node.handle().ready() =>
+            {
                 report(&Message::TurnedAway);
             }
             Notice::Damaged(damage) => report(&Message::Trouble(damage.to_string())),
@@ -151,7 +157,9 @@ fn tell_events(events: Events, node: &dyn Node, run: u64, removed: &AtomicBool) 
 
 /// Writes the flight recording of this process beside its full recording.
 fn record(node: &dyn Node, setup: &Setup) -> Result<(), String> {
-    let (Some(dir), Some(recording)) = (&setup.config.record, node.handle().record()) else { return Ok(()) };
+    let (Some(dir), Some(recording)) = (&setup.config.record, node.handle().record()) else {
+        return Ok(());
+    };
     let path = Path::new(dir).join(format!("{}-run-{}.flight", setup.config.node_id, setup.run));
     fs::write(&path, recording.to_bytes())
         .map_err(|error| format!("cannot write {}: {error}", path.display()))

@@ -1,7 +1,8 @@
 //! Starts a command with the surroundings that this process was started with.
 //!
-//! This program runs once more, as a launcher, which stops itself and then becomes the command. While the launcher is stopped, its
-//! parent installs signal handlers. So the command inherits the original dispositions, and no signal for it is lost.
+//! This program runs once more, as a launcher, which stops itself and then becomes the command.
+//! While the launcher is stopped, its parent installs signal handlers. So the command inherits the
+//! original dispositions, and no signal for it is lost.
 
 use std::convert::Infallible;
 use std::ffi::{CString, OsString};
@@ -19,7 +20,8 @@ use rustix::process::{
 use super::processes::parent_passes_on_ignored_sigpipe;
 use crate::exit::Failure;
 
-/// The first argument of a launcher. The id of its parent, the disposition of SIGPIPE and the command follow.
+/// The first argument of a launcher. The id of its parent, the disposition of SIGPIPE and the
+/// command follow.
 const LAUNCH: &str = "launch-with-lock";
 
 /// The disposition of SIGPIPE if the command has to ignore it.
@@ -37,15 +39,20 @@ impl Launcher {
     ) -> io::Result<Launcher> {
         let sigpipe = if parent_passes_on_ignored_sigpipe() { IGNORED } else { "default" };
         let mut command = Command::new(this_program()?);
-        command.args([LAUNCH, &getpid().as_raw_nonzero().to_string(), sigpipe]).arg(program).args(args);
+        command
+            .args([LAUNCH, &getpid().as_raw_nonzero().to_string(), sigpipe])
+            .arg(program)
+            .args(args);
         if getgid() == getegid() {
-            // Changes nothing, but makes the standard library fork. The `posix_spawn` of glibc leaves two signals ignored.
+            // Changes nothing, but makes the standard library fork. The `posix_spawn` of glibc
+            // leaves two signals ignored.
             command.gid(getgid().as_raw());
         }
         command.envs([variable]).spawn().map(|child| Launcher(Pid::from_child(&child)))
     }
 
-    /// Lets the launcher become the command, and returns the id of its process, which may have ended.
+    /// Lets the launcher become the command, and returns the id of its process, which may have
+    /// ended.
     pub(super) fn release(self) -> io::Result<Pid> {
         let changes = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
         loop {
@@ -62,7 +69,8 @@ impl Launcher {
     }
 }
 
-/// Becomes a command if this process is a launcher. Returns only if it is none, or with the reason why the command cannot be run.
+/// Becomes a command if this process is a launcher. Returns only if it is none, or with the reason
+/// why the command cannot be run.
 pub(crate) fn launch_if_asked() -> Result<(), Failure> {
     let words: Vec<OsString> = env::args_os().skip(1).collect();
     let [first, parent, sigpipe, program, args @ ..] = &words[..] else { return Ok(()) };
@@ -77,7 +85,8 @@ pub(crate) fn launch_if_asked() -> Result<(), Failure> {
 }
 
 fn wait_for_parent(parent: &OsString) -> io::Result<()> {
-    // SIGKILL cannot be passed on, and nobody would be left to end the command when its lock is lost.
+    // SIGKILL cannot be passed on, and nobody would be left to end the command when its lock is
+    // lost.
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
     if *parent != *Pid::as_raw(getppid()).to_string() {
@@ -86,7 +95,8 @@ fn wait_for_parent(parent: &OsString) -> io::Result<()> {
     Ok(kill_process(getpid(), Signal::STOP)?)
 }
 
-/// A Rust program ignores SIGPIPE, and the standard library would restore the default for the command.
+/// A Rust program ignores SIGPIPE, and the standard library would restore the default for the
+/// command.
 fn execute_ignoring_sigpipe(program: &OsString, args: &[OsString]) -> io::Result<Infallible> {
     let words = [program].into_iter().chain(args).map(|word| CString::new(word.as_bytes()));
     let words = words.collect::<Result<Vec<_>, _>>()?;
@@ -98,6 +108,7 @@ fn this_program() -> io::Result<PathBuf> {
     let running = Path::new("/proc/self/exe");
     match running.exists() {
         true => Ok(running.to_owned()),
-        false => env::current_exe().or_else(|error| env::args_os().next().map(PathBuf::from).ok_or(error)),
+        false => env::current_exe()
+            .or_else(|error| env::args_os().next().map(PathBuf::from).ok_or(error)),
     }
 }

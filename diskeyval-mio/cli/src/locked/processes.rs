@@ -1,8 +1,9 @@
-//! The processes of a command: its own, and all that it has started, except daemons with a session of their own.
-//! A session that `su -c` has started is no daemon.
+//! The processes of a command: its own, and all that it has started, except daemons with a session
+//! of their own. A session that `su -c` has started is no daemon.
 //!
-//! A command stays in the process group of its caller. Otherwise it would lose the terminal, or take it from the rest of a pipeline
-//! and from the calling script. So its processes are found by their parents, in `/proc`. Without that, only its own one is known.
+//! A command stays in the process group of its caller. Otherwise it would lose the terminal, or
+//! take it from the rest of a pipeline and from the calling script. So its processes are found by
+//! their parents, in `/proc`. Without that, only its own one is known.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fs, mem};
@@ -21,7 +22,8 @@ const ROUNDS: usize = 8;
 /// Programs that pass the dispositions of signals on unchanged.
 const SHELLS: [&str; 8] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh", "busybox"];
 
-/// Programs that wait for a command, but run it in a session of its own, to keep it from the terminal.
+/// Programs that wait for a command, but run it in a session of its own, to keep it from the
+/// terminal.
 const USER_SWITCHES: [&[u8]; 2] = [b"su", b"runuser"];
 
 /// A process, as `/proc` shows it.
@@ -78,15 +80,16 @@ fn bit(signal: Signal) -> u64 {
 pub(super) struct Descendants {
     /// Children from before this program was executed, such as the `tee` in `> >(tee log)`.
     inherited: BTreeSet<i32>,
-    /// The sessions that `su` or `runuser` has started for the command. They are remembered, because a signal ends that program
-    /// first, and its orphans then look like daemons.
+    /// The sessions that `su` or `runuser` has started for the command. They are remembered,
+    /// because a signal ends that program first, and its orphans then look like daemons.
     switched_sessions: BTreeSet<i32>,
     /// The user knows that a process cannot be signalled.
     has_warned: bool,
 }
 
 impl Descendants {
-    /// Makes this process the parent of the orphans among its descendants. Call this before the command is started.
+    /// Makes this process the parent of the orphans among its descendants. Call this before the
+    /// command is started.
     pub(super) fn adopt() -> Descendants {
         // If this fails, orphans are not found.
         #[cfg(target_os = "linux")]
@@ -99,7 +102,8 @@ impl Descendants {
 
     /// Returns the running processes of a command, each after its parent.
     pub(super) fn of(&mut self, command: Pid) -> Vec<Process> {
-        let sessions = [Process::read(own_id()).map(|own| own.session), Some(Pid::as_raw(Some(command)))];
+        let sessions =
+            [Process::read(own_id()).map(|own| own.session), Some(Pid::as_raw(Some(command)))];
         let mut children = by_parent();
         let mut found = children.remove(&own_id()).unwrap_or_default();
         found.retain(|child| !self.inherited.contains(&child.id));
@@ -126,8 +130,8 @@ impl Descendants {
         self.switched_sessions.clone()
     }
 
-    /// Sends a signal to those processes of a command that are wanted, once to each. `running` is the command's own process, unless
-    /// that has ended.
+    /// Sends a signal to those processes of a command that are wanted, once to each. `running` is
+    /// the command's own process, unless that has ended.
     pub(super) fn signal(
         &mut self,
         command: Pid,
@@ -141,7 +145,9 @@ impl Descendants {
             for process in self.of(command) {
                 // What a handler of the signal starts, for example to clean up, is left alone.
                 let is_of_handler = round > 0
-                    && seen.get(&process.parent).is_some_and(|parent| parent.caught & bit(signal) != 0);
+                    && seen
+                        .get(&process.parent)
+                        .is_some_and(|parent| parent.caught & bit(signal) != 0);
                 let caught = if is_of_handler { u64::MAX } else { process.caught };
                 running.take_if(|running| Pid::as_raw(Some(*running)) == process.id);
                 if seen.contains_key(&process.id) {
@@ -167,15 +173,16 @@ impl Descendants {
         let is_forbidden = kill_process(process, signal) == Err(Errno::PERM);
         if is_forbidden && ENDING.contains(&signal) && !mem::replace(&mut self.has_warned, true) {
             log::warning(&format!(
-                "this user is not permitted to signal the process {} of the command, so it may run on",
+                "this user is not permitted to signal the process {} of the command, so it may \
+                 run on",
                 process.as_raw_nonzero()
             ));
         }
     }
 }
 
-/// Returns `true` if this process is known to have been started with SIGPIPE ignored. A Rust program has lost that disposition
-/// before `main`, so only a shell that has started it can tell.
+/// Returns `true` if this process is known to have been started with SIGPIPE ignored. A Rust
+/// program has lost that disposition before `main`, so only a shell that has started it can tell.
 pub(super) fn parent_passes_on_ignored_sigpipe() -> bool {
     let parent = Pid::as_raw(getppid());
     let is_shell = || {
@@ -193,11 +200,15 @@ fn own_id() -> i32 {
 fn by_parent() -> BTreeMap<i32, Vec<Process>> {
     let mut children = BTreeMap::<i32, Vec<Process>>::new();
     // The ids in the `/proc` of another namespace mean other processes here.
-    if !fs::read_link("/proc/self").is_ok_and(|own| own.as_os_str() == own_id().to_string().as_str()) {
+    if !fs::read_link("/proc/self")
+        .is_ok_and(|own| own.as_os_str() == own_id().to_string().as_str())
+    {
         return children;
     }
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    for process in entries.filter_map(|entry| Process::read(entry.file_name().to_str()?.parse().ok()?)) {
+    for process in
+        entries.filter_map(|entry| Process::read(entry.file_name().to_str()?.parse().ok()?))
+    {
         children.entry(process.parent).or_default().push(process);
     }
     children

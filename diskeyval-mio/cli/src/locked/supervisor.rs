@@ -1,4 +1,5 @@
-//! Waits for a command that runs with a lock: passes signals on, follows its stops, and ends it before the lock ends.
+//! Waits for a command that runs with a lock: passes signals on, follows its stops, and ends it
+//! before the lock ends.
 
 use std::io;
 use std::os::unix::net::UnixStream;
@@ -10,8 +11,8 @@ use nix::sys::signal::SigSet;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{
-    Pid, Signal, WaitOptions, WaitStatus, getpgid, getpgrp, getpid, getsid, kill_process, test_kill_process,
-    wait,
+    Pid, Signal, WaitOptions, WaitStatus, getpgid, getpgrp, getpid, getsid, kill_process,
+    test_kill_process, wait,
 };
 use signal_hook::iterator::backend::SignalDelivery;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
@@ -24,15 +25,23 @@ use super::processes::{Descendants, ENDING};
 const LOOK: Timespec = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
 
 /// The other signals that this process handles.
-const OTHERS: [Signal; 7] =
-    [Signal::USR1, Signal::USR2, Signal::ALARM, Signal::WINCH, Signal::TSTP, Signal::CONT, Signal::CHILD];
+const OTHERS: [Signal; 7] = [
+    Signal::USR1,
+    Signal::USR2,
+    Signal::ALARM,
+    Signal::WINCH,
+    Signal::TSTP,
+    Signal::CONT,
+    Signal::CHILD,
+];
 
 /// How a command has ended.
 pub(super) enum Ended {
     WithLock(WaitStatus),
     /// The lock could not be kept for as long as the command ran.
     WithoutLock,
-    /// The lock is lost, and only processes are left that this one may not signal, for example `process`.
+    /// The lock is lost, and only processes are left that this one may not signal, for example
+    /// `process`.
     Not {
         process: i32,
     },
@@ -67,7 +76,10 @@ impl Supervisor {
         let (read, write) = UnixStream::pair()?;
         let signals = SignalDelivery::with_pipe(read, write, WithRawSiginfo, handled())?;
         // The command has inherited the mask, and may change it.
-        handled().filter_map(|signal| signal.try_into().ok()).collect::<SigSet>().thread_unblock()?;
+        handled()
+            .filter_map(|signal| signal.try_into().ok())
+            .collect::<SigSet>()
+            .thread_unblock()?;
         Ok(Supervisor {
             command: launcher.release()?,
             descendants,
@@ -133,18 +145,19 @@ impl Supervisor {
             _ if ENDING.contains(&signal) && !self.is_interrupted => {
                 // Under `nohup`, SIGHUP changes nothing.
                 let processes = self.descendants.of(self.command);
-                self.is_interrupted =
-                    self.status.is_some() || !processes.iter().all(|process| process.ignores(signal));
+                self.is_interrupted = self.status.is_some()
+                    || !processes.iter().all(|process| process.ignores(signal));
             }
             _ => {}
         }
         if [Signal::USR1, Signal::USR2, Signal::ALARM].contains(&signal) {
-            // The signal would kill the shell between `su` and its job. `su` would then exit, and the job run on without the lock.
+            // The signal would kill the shell between `su` and its job. `su` would then exit, and
+            // the job run on without the lock.
             let switched = self.descendants.switched_sessions(self.command);
             let running = self.running();
-            return self
-                .descendants
-                .signal(self.command, running, signal, |process| !switched.contains(&process.session));
+            return self.descendants.signal(self.command, running, signal, |process| {
+                !switched.contains(&process.session)
+            });
         }
         if !is_from_terminal {
             return self.signal(signal);
@@ -160,7 +173,8 @@ impl Supervisor {
             && group != getpgrp()
         {
             let group = group.as_raw_nonzero().get();
-            self.descendants.signal(self.command, self.running(), signal, |process| process.group == group);
+            self.descendants
+                .signal(self.command, self.running(), signal, |process| process.group == group);
         }
     }
 
@@ -190,11 +204,16 @@ impl Supervisor {
         if !self.is_lost || self.clock.now() < self.kill_at {
             return None;
         }
-        let found =
-            self.descendants.of(self.command).into_iter().filter_map(|process| Pid::from_raw(process.id));
+        let found = self
+            .descendants
+            .of(self.command)
+            .into_iter()
+            .filter_map(|process| Pid::from_raw(process.id));
         let left: Vec<Pid> = found.chain(self.running()).collect();
         let is_forbidden = |process: &Pid| test_kill_process(*process) == Err(Errno::PERM);
-        left.first().filter(|_| left.iter().all(is_forbidden)).map(|process| process.as_raw_nonzero().get())
+        left.first()
+            .filter(|_| left.iter().all(is_forbidden))
+            .map(|process| process.as_raw_nonzero().get())
     }
 
     fn has_work_left(&mut self) -> bool {
@@ -202,11 +221,14 @@ impl Supervisor {
         self.is_interrupted && (0..2).any(|_| !self.descendants.of(self.command).is_empty())
     }
 
-    /// Stops this process with the command, so that the shell gets its terminal back. Until then, the lock needs this process.
+    /// Stops this process with the command, so that the shell gets its terminal back. Until then,
+    /// the lock needs this process.
     fn follow_stop(&mut self) {
         let has_stopped = match self.stopped_by {
             // A program in raw mode reads Ctrl-Z itself, and may stop only its own process.
-            Some(signal) => self.is_asked_to_stop || (signal == Signal::TSTP.as_raw() && is_in_foreground()),
+            Some(signal) => {
+                self.is_asked_to_stop || (signal == Signal::TSTP.as_raw() && is_in_foreground())
+            }
             None => self.is_asked_to_stop && self.status.is_some(),
         };
         if has_stopped && !self.is_lost {
@@ -244,5 +266,7 @@ fn is_from_terminal(signal: Signal, code: i32) -> bool {
 /// Returns `true` if the keys of a terminal send signals to this process.
 fn is_in_foreground() -> bool {
     let terminal = std::fs::File::open("/dev/tty");
-    terminal.is_ok_and(|terminal| rustix::termios::tcgetpgrp(terminal).is_ok_and(|front| front == getpgrp()))
+    terminal.is_ok_and(|terminal| {
+        rustix::termios::tcgetpgrp(terminal).is_ok_and(|front| front == getpgrp())
+    })
 }

@@ -1,6 +1,7 @@
 //! Reads the directory of a node without changing it.
 //!
-//! All files are opened first. A running node may then delete them: they stay readable, and so belong to one moment.
+//! All files are opened first. A running node may then delete them: they stay readable, and so
+//! belong to one moment.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -42,8 +43,12 @@ impl Folder {
             format!("cannot read {}: {error}{remedy}", path.display())
         };
         let is_held = is_held(&dir.join(LOCK));
-        let mut folder =
-            Folder { dir: dir.into(), is_held, superblock: read_superblock(dir), ..Folder::default() };
+        let mut folder = Folder {
+            dir: dir.into(),
+            is_held,
+            superblock: read_superblock(dir),
+            ..Folder::default()
+        };
         for entry in fs::read_dir(dir).map_err(|error| cannot(dir, &error))? {
             let entry = entry.map_err(|error| cannot(dir, &error))?;
             let name = entry.file_name();
@@ -67,7 +72,8 @@ impl Folder {
         Ok(folder)
     }
 
-    /// Returns `true` if the superblock has changed since the opening, so that the files may be of different moments.
+    /// Returns `true` if the superblock has changed since the opening, so that the files may be of
+    /// different moments.
     pub(super) fn has_changed(&self) -> bool {
         read_superblock(&self.dir) != self.superblock
     }
@@ -98,7 +104,9 @@ impl ReadFiles for Folder {
 /// Opens a file, and returns it with its size. A pipe or a device might never end.
 fn open_regular(path: &Path) -> io::Result<(File, u64)> {
     if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::other("it is no regular file, as those of a node are; move it away"));
+        return Err(io::Error::other(
+            "it is no regular file, as those of a node are; move it away",
+        ));
     }
     let file = File::open(path)?;
     let size = file.metadata()?.len();
@@ -119,10 +127,11 @@ fn read_superblock(dir: &Path) -> Option<Bytes> {
     read_at(&file, 0, SUPERBLOCK_BYTES).ok()
 }
 
-/// Returns `true` if the lock is taken. The only way to find out is to take it, and to release it at once.
-/// A node that starts at that moment waits for longer than that.
+/// Returns `true` if the lock is taken. The only way to find out is to take it, and to release it
+/// at once. A node that starts at that moment waits for longer than that.
 fn is_held(lock: &Path) -> bool {
-    File::open(lock).is_ok_and(|lock| matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    File::open(lock)
+        .is_ok_and(|lock| matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
 #[cfg(test)]
@@ -151,8 +160,11 @@ mod tests {
     #[test]
     fn files_stay_as_they_were_when_a_node_replaces_them() {
         let dir = tempfile::tempdir().expect("a directory");
-        let [superblock, segment] = ["superblock", "wal-0000000000000002"].map(|name| dir.path().join(name));
-        fs::write(&superblock, "first").and_then(|()| fs::write(&segment, "records")).expect("files");
+        let [superblock, segment] =
+            ["superblock", "wal-0000000000000002"].map(|name| dir.path().join(name));
+        fs::write(&superblock, "first")
+            .and_then(|()| fs::write(&segment, "records"))
+            .expect("files");
         let found = Folder::open(dir.path()).expect("it can be read");
         fs::write(superblock, "later").and_then(|()| fs::remove_file(segment)).expect("files");
         assert_eq!(found.read(FileName::Superblock, 0, 100), Ok("first".into()));

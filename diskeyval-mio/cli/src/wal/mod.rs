@@ -13,7 +13,8 @@ use crate::exit::Failure;
 use folder::Folder;
 
 /// Takes the place of a fault that a second reading has not confirmed.
-const KEEPS_CHANGING: &str = "a running node keeps changing these files, so there is no verdict: try again while it writes less, or stop it";
+const KEEPS_CHANGING: &str = "a running node keeps changing these files, so there is no verdict: \
+                              try again while it writes less, or stop it";
 
 /// What one reading of a directory has found.
 struct Reading {
@@ -70,13 +71,17 @@ fn unreadable(dir: &Path, fault: &StorageFault) -> String {
         StorageFault::Failed { what, why } => {
             format!("cannot read {}: {what} has failed: {why}", dir.display())
         }
-        fault => format!("{} has changed while it was printed, so try again: {fault}", dir.display()),
+        fault => {
+            format!("{} has changed while it was printed, so try again: {fault}", dir.display())
+        }
     }
 }
 
-/// Reads a directory. Beside a running node, files of different moments can look corrupted. So a fault counts only if a second reading
-/// finds it too, while the superblock stays the same.
-fn read_until_certain(mut read: impl FnMut() -> Result<Reading, String>) -> Result<Reading, String> {
+/// Reads a directory. Beside a running node, files of different moments can look corrupted. So a
+/// fault counts only if a second reading finds it too, while the superblock stays the same.
+fn read_until_certain(
+    mut read: impl FnMut() -> Result<Reading, String>,
+) -> Result<Reading, String> {
     let first = read()?;
     if !first.folder.is_held || first.fault.is_none() {
         return Ok(first);
@@ -115,7 +120,8 @@ fn print(reading: &Reading, in_full: bool, out: &mut impl Write) -> Result<(), U
 mod tests {
     use super::*;
 
-    /// Returns the verdict on these readings: the fault of each, and whether the superblock has changed meanwhile.
+    /// Returns the verdict on these readings: the fault of each, and whether the superblock has
+    /// changed meanwhile.
     fn verdict(is_held: bool, readings: &[(Option<&str>, bool)]) -> Option<String> {
         let mut readings = readings.iter();
         let read = || {

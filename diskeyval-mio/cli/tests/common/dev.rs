@@ -21,8 +21,9 @@ pub(crate) struct Dev {
 impl Dev {
     pub(crate) fn start(options: &[&str]) -> Dev {
         let scratch = Scratch::new();
-        let process =
-            Node::of(diskeyval().arg0("diskeyval").env("TMPDIR", scratch.path()).arg("dev").args(options));
+        let process = Node::of(
+            diskeyval().arg0("diskeyval").env("TMPDIR", scratch.path()).arg("dev").args(options),
+        );
         let mut welcome = vec![process.answer()];
         while !welcome.last().is_some_and(|line| line.contains(" client ")) {
             welcome.push(process.answer());
@@ -35,10 +36,13 @@ impl Dev {
         dev
     }
 
-    /// Gives a command the variables with which `ctl` and `client` find n1, and a directory for files.
+    /// Gives a command the variables with which `ctl` and `client` find n1, and a directory for
+    /// files.
     pub(crate) fn prepare<'c>(&self, command: &'c mut Command) -> &'c mut Command {
         command.current_dir(self.scratch.path()).env("HOME", self.scratch.path());
-        command.env("DISKEYVAL_DATA", format!("{}/n1", self.dir)).env("DISKEYVAL_CONNECT", &self.address);
+        command
+            .env("DISKEYVAL_DATA", format!("{}/n1", self.dir))
+            .env("DISKEYVAL_CONNECT", &self.address);
         command.env("DISKEYVAL_CERTS", format!("{}/certs", self.dir))
     }
 
@@ -57,7 +61,12 @@ impl Dev {
     #[track_caller]
     pub(crate) fn ask(&self, caller: &str, args: &[&str]) -> String {
         let done = self.command(caller, args).output().expect("it runs");
-        assert!(done.status.success(), "{caller} {args:?}: {}{}", text(&done.stdout), text(&done.stderr));
+        assert!(
+            done.status.success(),
+            "{caller} {args:?}: {}{}",
+            text(&done.stdout),
+            text(&done.stderr)
+        );
         text(&done.stdout)
     }
 

@@ -9,7 +9,14 @@ pub(crate) struct Job(pub(crate) Node);
 impl Job {
     /// Asks for a lock by `diskeyval ctl` or `diskeyval client`, whose options the command has.
     pub(crate) fn of(caller: &mut Command, lock: &str) -> Job {
-        Job(Node::of(caller.args(["lock", lock, "600", "sh", "-c", "echo $DISKEYVAL_LOCK_TOKEN; exec cat"])))
+        Job(Node::of(caller.args([
+            "lock",
+            lock,
+            "600",
+            "sh",
+            "-c",
+            "echo $DISKEYVAL_LOCK_TOKEN; exec cat",
+        ])))
     }
 
     /// Asks for a lock at the node with this directory.

@@ -68,14 +68,22 @@ pub(crate) fn with_defaults() -> Command {
     Command::new(env!("CARGO_BIN_EXE_diskeyval"))
 }
 
-/// Returns the command with a cap on its heap and stacks, beyond which it aborts. Only Linux enforces the cap.
+/// Returns the command with a cap on its heap and stacks, beyond which it aborts. Only Linux
+/// enforces the cap.
 pub(crate) fn with_memory_cap(mebibytes: u64) -> Command {
-    let cap =
-        if cfg!(target_os = "linux") { format!("ulimit -d {} && ", mebibytes << 10) } else { String::new() };
+    let cap = if cfg!(target_os = "linux") {
+        format!("ulimit -d {} && ", mebibytes << 10)
+    } else {
+        String::new()
+    };
     let mut command = Command::new("sh");
-    command.args(["-c", &format!(r#"ulimit -c 0 && {cap}exec "$0" "$@""#), env!("CARGO_BIN_EXE_diskeyval")]);
-    // The cap counts pages that are writable, also if they are never touched. By default, the allocator maps
-    // several times what it uses.
+    command.args([
+        "-c",
+        &format!(r#"ulimit -c 0 && {cap}exec "$0" "$@""#),
+        env!("CARGO_BIN_EXE_diskeyval"),
+    ]);
+    // The cap counts pages that are writable, also if they are never touched. By default, the
+    // allocator maps several times what it uses.
     command.env("MIMALLOC_ARENA_EAGER_COMMIT", "0");
     command
 }
@@ -139,7 +147,13 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub(crate) fn start(dir: &Scratch, id: &str, listen: u16, peers: &[(&str, u16)], more: &[&str]) -> Node {
+    pub(crate) fn start(
+        dir: &Scratch,
+        id: &str,
+        listen: u16,
+        peers: &[(&str, u16)],
+        more: &[&str],
+    ) -> Node {
         Node::start_of(diskeyval(), dir, id, listen, peers, more)
     }
 
@@ -224,12 +238,13 @@ impl Node {
         serde_json::from_str(&answer).unwrap_or_else(|error| panic!("{line}: {error}: {answer}"))
     }
 
-    /// Writes until it is committed; what came before the quorum was there is refused without effect. On a slow machine
-    /// an answer may come too late, and the same is written again.
+    /// Writes until it is committed; what came before the quorum was there is refused without
+    /// effect. On a slow machine an answer may come too late, and the same is written again.
     pub(crate) fn set(&mut self, key: &str, value: &str) {
         until("a write is committed", || {
             let answer = self.ask(format!("set {key} {value}"));
-            let is_known = ["ok ", "refused: ", "unknown: "].iter().any(|word| answer.starts_with(word));
+            let is_known =
+                ["ok ", "refused: ", "unknown: "].iter().any(|word| answer.starts_with(word));
             assert!(is_known, "{answer}");
             answer.starts_with("ok ")
         });
@@ -322,12 +337,14 @@ pub(crate) fn split_leader(nodes: [Node; 3]) -> (Node, Vec<Node>) {
     (nodes.remove(place), nodes)
 }
 
-/// One line on stderr, which says all of this, and an exit code. A node may have said before where it keeps its data.
+/// One line on stderr, which says all of this, and an exit code. A node may have said before where
+/// it keeps its data.
 pub(crate) fn fails<'a>(args: &[&str], code: i32, said: impl IntoIterator<Item = &'a str>) {
     let done = run(args);
     let errors = text(&done.stderr);
     assert_eq!(done.status.code(), Some(code), "{args:?}: {errors}");
-    let [line] = errors.lines().filter(|line| !line.contains(" INFO this node ")).collect::<Vec<_>>()[..]
+    let [line] =
+        errors.lines().filter(|line| !line.contains(" INFO this node ")).collect::<Vec<_>>()[..]
     else {
         panic!("{args:?}: {errors}")
     };

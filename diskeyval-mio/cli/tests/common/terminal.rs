@@ -67,7 +67,8 @@ pub(crate) struct Shell {
 }
 
 impl Shell {
-    /// Only a session that has a terminal has a foreground and a background. Where there is no `setsid`, there is no shell.
+    /// Only a session that has a terminal has a foreground and a background. Where there is no
+    /// `setsid`, there is no shell.
     pub(crate) fn open() -> Option<Shell> {
         let (terminal, theirs) = terminal();
         let end = || theirs.try_clone().expect("a terminal");
@@ -101,7 +102,8 @@ impl Shell {
     /// Waits until this is shown, and returns the rest of its line.
     pub(crate) fn shows(&mut self, what: &str) -> String {
         loop {
-            let found = self.screen.text.split_once(what).and_then(|(_, rest)| rest.split_once('\n'));
+            let found =
+                self.screen.text.split_once(what).and_then(|(_, rest)| rest.split_once('\n'));
             if let Some((line, rest)) = found {
                 let line = line.trim_end().to_owned();
                 self.screen.text = rest.to_owned();

@@ -37,14 +37,20 @@ fn files(dir: &str) -> Vec<(std::ffi::OsString, Vec<u8>)> {
 
 #[test]
 fn one_variable_starts_a_node_whose_ports_are_on_loopback() {
-    let variables =
-        [("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_MONITOR", "0.0.0.0:0"), ("DISKEYVAL_REDIS", "[::]:0")];
+    let variables = [
+        ("DISKEYVAL_ALONE", "true"),
+        ("DISKEYVAL_MONITOR", "0.0.0.0:0"),
+        ("DISKEYVAL_REDIS", "[::]:0"),
+    ];
     for count in [1, 3] {
         let node = Node::start(Config::from_variables(variables[..count].to_vec()).expect("valid"))
             .expect("it starts");
         node.with_timeout(PATIENCE).set("k", "v").expect("it serves");
         let addresses = [Some(node.local_addr()), node.monitor_addr(), node.redis_addr()];
-        assert_eq!(addresses.iter().flatten().filter(|address| address.ip().is_loopback()).count(), count);
+        assert_eq!(
+            addresses.iter().flatten().filter(|address| address.ip().is_loopback()).count(),
+            count
+        );
     }
 }
 
@@ -63,7 +69,8 @@ fn a_node_that_runs_alone_needs_no_secret_and_keeps_its_data() {
     );
     block_on(node.end());
 
-    let error = Node::start(of_production(&dir).secret(&secret())).map(drop).expect_err("another cluster");
+    let error =
+        Node::start(of_production(&dir).secret(&secret())).map(drop).expect_err("another cluster");
     assert!(error.to_string().contains("runs alone"), "{error}");
 }
 
@@ -72,7 +79,11 @@ fn the_directory_of_a_cluster_is_refused_and_stays_as_it_is() {
     for id in ["n1", "alone"] {
         let dir = Scratch::new();
         let node = Node::start(
-            Config::new(id).expect("a name").secret(&secret()).bootstrap().persist(&dir.file("data")),
+            Config::new(id)
+                .expect("a name")
+                .secret(&secret())
+                .bootstrap()
+                .persist(&dir.file("data")),
         );
         let node = node.expect("it starts");
         node.with_timeout(PATIENCE).set("k", "v").expect("it serves");
@@ -104,7 +115,8 @@ fn the_command_runs_alone_by_its_option_or_by_a_variable() {
 
     let mut command = diskeyval();
     command.args(["node", "--voters", "3", "--secret-file", &dir.file("secret"), "--data", &data]);
-    let mut node = common::Node::of(command.args(["--redis", "0.0.0.0:0"]).env("DISKEYVAL_ALONE", "true"));
+    let mut node =
+        common::Node::of(command.args(["--redis", "0.0.0.0:0"]).env("DISKEYVAL_ALONE", "true"));
     node.error("redis 127.0.0.1:");
     common::until("it has its data", || node.ask("get k") == "value v");
     assert!(!Path::new(&dir.file("secret")).exists());

@@ -1,4 +1,5 @@
-//! A node that nobody types to: in the background of a terminal, or with a standard input that cannot be read.
+//! A node that nobody types to: in the background of a terminal, or with a standard input that
+//! cannot be read.
 
 #![cfg(target_os = "linux")]
 
@@ -40,13 +41,22 @@ fn a_node_whose_stdin_cannot_be_read_goes_on() {
     // A directory, which can be opened; and nothing.
     for stdin in ["</", "<&-"] {
         let mut command = Command::new("sh");
-        command.args(["-c", &format!("exec \"$0\" \"$@\" {stdin}"), env!("CARGO_BIN_EXE_diskeyval")]);
+        command.args([
+            "-c",
+            &format!("exec \"$0\" \"$@\" {stdin}"),
+            env!("CARGO_BIN_EXE_diskeyval"),
+        ]);
         command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0"]);
         command.args(["--certs", dir.path(), "--data", data, "--bootstrap"]);
         let mut node = Node::of(&mut command);
         // After a slow start, the warning comes before the line `ready`.
-        node.error_with(if stdin == "</" { "no more commands are taken" } else { "ready 127.0.0.1:" });
-        let ctl = |command: &[&str]| text(&run(["ctl", "--data", data].iter().chain(command)).stdout);
+        node.error_with(if stdin == "</" {
+            "no more commands are taken"
+        } else {
+            "ready 127.0.0.1:"
+        });
+        let ctl =
+            |command: &[&str]| text(&run(["ctl", "--data", data].iter().chain(command)).stdout);
         until("a write is committed", || ctl(&["set", "k", "v"]).starts_with("ok "));
         assert_eq!(ctl(&["shutdown"]), "bye\n");
         assert_eq!(node.ended().code(), Some(0), "{stdin}");

@@ -6,7 +6,8 @@ use std::net::TcpStream;
 use std::time::{Duration, SystemTime};
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType, date_time_ymd,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType,
+    date_time_ymd,
 };
 
 use crate::common::{Node, Scratch, diskeyval, fails, ports, until};
@@ -46,14 +47,17 @@ impl Pki {
         CertifiedIssuer::signed_by(params, key, &self.root).expect("a CA")
     }
 
-    /// Writes a key and a certificate, with an expired intermediate that it does not need, and with its issuer.
+    /// Writes a key and a certificate, with an expired intermediate that it does not need, and with
+    /// its issuer.
     fn issue(&self, name: &str, issuer: &Ca) {
         let (mut params, key) = (CertificateParams::default(), KeyPair::generate().expect("a key"));
         params.subject_alt_names =
             vec![SanType::URI(format!("spiffe://diskeyval/{name}").try_into().expect("ASCII"))];
         let own = params.signed_by(&key, issuer).expect("a certificate").pem();
-        let (file, spare) = (self.dir.file(&name.replace('/', "-")), self.intermediate("spare", now() - DAY));
-        fs::write(format!("{file}.pem"), [own, spare.pem(), issuer.pem()].concat()).expect("a file");
+        let (file, spare) =
+            (self.dir.file(&name.replace('/', "-")), self.intermediate("spare", now() - DAY));
+        fs::write(format!("{file}.pem"), [own, spare.pem(), issuer.pem()].concat())
+            .expect("a file");
         fs::write(format!("{file}-key.pem"), key.serialize_pem()).expect("a file");
     }
 
@@ -71,8 +75,9 @@ fn expiring(monitor: u16) -> Vec<String> {
     stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").expect("it is connected");
     stream.read_to_string(&mut page).expect("a page");
     let kind = |line: &str| {
-        let (kind, _) =
-            line.strip_prefix("diskeyval_certificate_expiry_timestamp_seconds{kind=\"")?.split_once('"')?;
+        let (kind, _) = line
+            .strip_prefix("diskeyval_certificate_expiry_timestamp_seconds{kind=\"")?
+            .split_once('"')?;
         let end: u64 = line.rsplit_once(' ')?.1.parse().expect("a time");
         (end < now() + 30 * DAY).then(|| kind.to_owned())
     };
@@ -87,8 +92,10 @@ fn an_expiring_intermediate_is_in_the_metrics_and_the_log_until_it_is_renewed() 
         pki.issue(name, &issuing);
     }
     let (address, redis) = (format!("127.0.0.1:{monitor}"), pki.redis_options(redis));
-    let options =
-        [&redis.each_ref().map(String::as_str)[..], &["--monitor", &address, "--allow-client", "web"]];
+    let options = [
+        &redis.each_ref().map(String::as_str)[..],
+        &["--monitor", &address, "--allow-client", "web"],
+    ];
     let mut n1 = Node::start(&pki.dir, "n1", one, &[("n2", two)], &options.concat());
     let mut n2 = Node::start(&pki.dir, "n2", two, &[("n1", one)], &[]);
     n1.set("k", "v");
@@ -143,7 +150,8 @@ fn an_expired_intermediate_degrades_its_node_the_peers_and_the_redis_port() {
     });
     assert!(n2.ask("health").contains(expired));
     n1.error_with(expired);
-    let start = ["node", "--listen", "127.0.0.1:0", "--certs", pki.dir.path(), "--temporary", "--id"];
+    let start =
+        ["node", "--listen", "127.0.0.1:0", "--certs", pki.dir.path(), "--temporary", "--id"];
     fails(&[&start[..], &["n1"]].concat(), 2, ["intermediate certificate CN=short", "expired"]);
     let port = [&start[..], &["n2", "--redis", "127.0.0.1:0"], &redis[2..]].concat();
     fails(&port, 2, ["port.pem", "intermediate certificate CN=short has expired"]);

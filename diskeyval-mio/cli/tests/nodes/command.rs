@@ -38,7 +38,11 @@ fn certificates_are_written_and_never_overwritten() {
     fails(&["certs", "--dir", dir.path(), "n2", "n3"], 1, ["n2.pem is there", "move it away"]);
     assert!(!path("n3.pem").exists());
     let done = run(&["certs", "--dir", dir.path(), "n3"]);
-    assert!(done.status.success() && text(&done.stdout).contains("was there"), "{}", text(&done.stdout));
+    assert!(
+        done.status.success() && text(&done.stdout).contains("was there"),
+        "{}",
+        text(&done.stdout)
+    );
     assert_eq!(fs::read(path("ca.pem")).expect("a CA"), ca);
 
     fs::remove_file(path("ca-key.pem")).expect("a key");
@@ -50,7 +54,11 @@ fn names_that_are_none_get_no_certificate() {
     let dir = Scratch::new();
     fails(&["certs", "--dir", dir.path(), "a b"], 2, ["\"a b\" is no node id", "A-Z"]);
     fails(&["certs", "--dir", dir.path(), "client"], 2, ["reserved"]);
-    fails(&["certs", "--dir", dir.path(), "--client", "a/b"], 2, ["\"a/b\" is no name for a client"]);
+    fails(
+        &["certs", "--dir", dir.path(), "--client", "a/b"],
+        2,
+        ["\"a/b\" is no name for a client"],
+    );
     fails(&["certs", "--dir", dir.path(), "ca"], 2, ["the CA and ca", "ca.pem"]);
     fails(&["certs", "--dir", dir.path()], 2, ["NODE"]);
     assert_eq!(fs::read_dir(&dir.0).expect("a directory").count(), 0);
@@ -66,7 +74,10 @@ fn three_processes_are_one_store() {
     assert_eq!(n2.ask("get greeting"), "value good  day ");
     assert_eq!(n3.ask("get nothing"), "absent");
     let revision = n1.ask("set k one");
-    assert!(revision.strip_prefix("ok ").is_some_and(|number| number.parse::<u64>().is_ok()), "{revision}");
+    assert!(
+        revision.strip_prefix("ok ").is_some_and(|number| number.parse::<u64>().is_ok()),
+        "{revision}"
+    );
     assert_eq!(n1.ask("getlocal k"), "value one");
     assert!(n2.ask("cas k - two").starts_with("mismatch "));
     assert!(n2.ask("cas k one two words").starts_with("ok "));
@@ -89,7 +100,10 @@ fn three_processes_are_one_store() {
     let status = n1.json("status");
     assert_eq!(status["nodeId"], "n1");
     let explanation = status["explanation"].as_str().unwrap_or_default();
-    assert!(explanation.starts_with(&format!("there is a leader, {leader}, in term ")), "{explanation}");
+    assert!(
+        explanation.starts_with(&format!("there is a leader, {leader}, in term ")),
+        "{explanation}"
+    );
     assert!(n1.json("metrics")["commitsApplied"].as_u64().is_some_and(|count| count > 0));
     n1.quits();
 }
@@ -100,7 +114,13 @@ fn three_processes_are_one_store() {
 fn a_node_on_loopback_says_that_its_peers_elsewhere_cannot_reach_it() {
     let alone = || {
         let mut command = Command::new("unshare");
-        command.args(["--map-root-user", "--net", "sh", "-c", "ip link set lo up && exec \"$0\" \"$@\""]);
+        command.args([
+            "--map-root-user",
+            "--net",
+            "sh",
+            "-c",
+            "ip link set lo up && exec \"$0\" \"$@\"",
+        ]);
         command
     };
     if !alone().arg("true").output().is_ok_and(|done| done.status.success()) {
@@ -125,7 +145,8 @@ fn peers_are_separated_by_commas_or_spaces() {
     let peers = ["--peer", "n2=127.0.0.1:1,n3=127.0.0.1:2", "n4=127.0.0.1:3"];
     let mut node = Node::start(&dir, "n1", 0, &[], &peers);
     let peers = node.json("peers");
-    let ids: Vec<_> = peers.as_array().expect("a list").iter().map(|peer| &peer["nodeId"]).collect();
+    let ids: Vec<_> =
+        peers.as_array().expect("a list").iter().map(|peer| &peer["nodeId"]).collect();
     assert_eq!(ids, ["n2", "n3", "n4"], "{peers}");
 }
 
@@ -157,7 +178,10 @@ fn whatever_comes_in_one_line_is_answered() {
 
     let large = "x".repeat((1 << 20) + 1);
     node.refuses(&format!("set large {large}"), "1048577");
-    assert!(node.ask(format!("set large {large}{large}{large}")).starts_with("error: the line is longer"));
+    assert!(
+        node.ask(format!("set large {large}{large}{large}"))
+            .starts_with("error: the line is longer")
+    );
     assert_eq!(node.ask("get k"), "value ");
     let help = node.ask("help");
     assert!(help.contains("cas K OLD NEW") && help.contains("quit"), "{help}");
@@ -188,12 +212,14 @@ fn a_node_is_given_a_directory_which_is_its_own() {
     let dir = Scratch::with_certs(&["a", "b"]);
     let data = &*dir.file("data/a");
     let file = dir.0.join("node.json");
-    let text = format!(r#"{{"nodeId": "a", "persistence": {{"dir": "{data}", "compactEvery": 65536}}}}"#);
+    let text =
+        format!(r#"{{"nodeId": "a", "persistence": {{"dir": "{data}", "compactEvery": 65536}}}}"#);
     fs::write(&file, text).expect("a file");
     let config = file.to_str().expect("text");
     let mut node = Node::start(&dir, "a", 0, &[], &["--config", config]);
     assert_eq!(node.json("status")["nodeId"], "a");
-    let second = ["node", "--id", "a", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--data", data];
+    let second =
+        ["node", "--id", "a", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--data", data];
     let holder = format!("process {}", node.child.id());
     fails(&second, 1, [data, "in use", holder.as_str()]);
     node.ends_on(Signal::KILL);
@@ -264,14 +290,23 @@ fn a_crowd_of_clients_keeps_neither_the_node_nor_a_health_check_from_working() {
     let dir = Scratch::with_certs(&["n1"]);
     let mut command = Command::new("sh");
     command.args(["-c", "ulimit -n 200 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_diskeyval")]);
-    command.args(["node", "--id", "n1", "--certs", dir.path(), "--data", &format!("{}/data", dir.path())]);
+    command.args([
+        "node",
+        "--id",
+        "n1",
+        "--certs",
+        dir.path(),
+        "--data",
+        &format!("{}/data", dir.path()),
+    ]);
     command.args(["--listen", "127.0.0.1:0", "--redis", "127.0.0.1:0", "--monitor", "127.0.0.1:0"]);
     let mut node = Node::of(command.args(["--compact-every", "262144", "--bootstrap"]));
     let monitor = node.error("monitor http://").replace("monitor http://", "");
     let redis = node.error("redis ").replace("redis ", "");
     // On macOS, a process begins with a limit of 256 files.
     let _ = diskeyval_mio::raise_file_limit();
-    let mut crowd: Vec<_> = (0..250).map(|_| TcpStream::connect(&redis).expect("it listens")).collect();
+    let mut crowd: Vec<_> =
+        (0..250).map(|_| TcpStream::connect(&redis).expect("it listens")).collect();
     let mut answer = String::new();
     crowd.pop().expect("250").read_to_string(&mut answer).expect("text");
     assert_eq!(answer, "-ERR max number of clients reached\r\n");
@@ -312,7 +347,8 @@ fn one_joins_by_what_it_says_is_promoted_and_is_removed() {
     assert_eq!(n4.json("status")["standing"]["is"], "learner");
     assert_eq!(n4.ask("get k"), "value v");
     let members = nodes[1].json("members");
-    let parts: Vec<_> = members.as_array().expect("a list").iter().map(|one| &one["part"]).collect();
+    let parts: Vec<_> =
+        members.as_array().expect("a list").iter().map(|one| &one["part"]).collect();
     assert_eq!(parts, ["voter", "voter", "voter", "learner"], "{members}");
     assert_eq!(members[3]["address"], format!("127.0.0.1:{}", ports[3]));
     assert!(nodes[0].ask("promote n4").starts_with("ok "));
@@ -393,7 +429,10 @@ fn a_signal_ends_a_node_in_order() {
 }
 
 fn pre_votes(nodes: &mut [Node]) -> u64 {
-    nodes.iter_mut().map(|node| node.json("metrics")["preVotesStarted"].as_u64().expect("a count")).sum()
+    nodes
+        .iter_mut()
+        .map(|node| node.json("metrics")["preVotesStarted"].as_u64().expect("a count"))
+        .sum()
 }
 
 /// As `docker stop` and systemd do it, and a program that holds the other end of stdin.
@@ -404,7 +443,16 @@ fn a_node_that_waits_for_room_ends_on_a_signal_and_on_quit() {
     let Some(_volume) = Mounted::new(data.to_str().expect("text").to_owned(), "8m") else { return };
     let start = || {
         let mut command = diskeyval();
-        command.args(["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--data"]);
+        command.args([
+            "node",
+            "--id",
+            "n1",
+            "--listen",
+            "127.0.0.1:0",
+            "--certs",
+            dir.path(),
+            "--data",
+        ]);
         Node::of(command.arg(&data))
     };
     for signal in [Signal::TERM, Signal::INT] {
@@ -485,12 +533,22 @@ fn at_a_terminal_there_is_a_prompt_and_the_terminal_is_given_back() {
     use rustix::termios::tcgetattr;
 
     let dir = Scratch::with_certs(&["solo"]);
-    // The other end is held open here: what is read from a terminal that nobody has open is an error.
+    // The other end is held open here: what is read from a terminal that nobody has open is an
+    // error.
     let (mut ours, theirs) = terminal();
     let end = || theirs.try_clone().expect("a terminal");
     let found = tcgetattr(&theirs).expect("a terminal").local_modes;
     let mut command = diskeyval();
-    command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"]);
+    command.args([
+        "node",
+        "--id",
+        "solo",
+        "--listen",
+        "127.0.0.1:0",
+        "--certs",
+        dir.path(),
+        "--temporary",
+    ]);
     let mut child = spawn(command.env("TERM", "xterm").stdin(end()).stdout(end()).stderr(end()));
 
     let mut screen = Screen::of(&ours);
@@ -541,7 +599,8 @@ fn wrong_options_are_named_in_one_line() {
     node(&["--log", "loud"], 2, &["'loud'", "warn"]);
     node(&["--cluster", ""], 2, &["name of a cluster"]);
     let peers: Vec<_> = (2..9).map(|n| format!("n{n}=127.0.0.1:{n}")).collect();
-    let mut many = vec!["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--peer"];
+    let mut many =
+        vec!["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--peer"];
     many.extend(peers.iter().map(String::as_str));
     fails(&many, 2, ["8 members", "at most 7"]);
     fails(&["node", "--id", "client", "--listen", "a:1", "--certs", "x"], 2, ["reserved"]);
@@ -642,7 +701,9 @@ fn a_key_is_never_shown_wherever_it_was_given_by_mistake() {
     for config in [
         format!(r#"{{"nodeId": "n1", "tls": "{on_one_line}"}}"#),
         format!(r#"{{"nodeId": "n1", "tlsFiles": "{on_one_line}"}}"#),
-        format!(r#"{{"nodeId": "n1", "tlsFiles": {{"cert": "{on_one_line}", "key": "a", "ca": "a"}}}}"#),
+        format!(
+            r#"{{"nodeId": "n1", "tlsFiles": {{"cert": "{on_one_line}", "key": "a", "ca": "a"}}}}"#
+        ),
         format!(r#"{{"nodeId": "n1", "tls": {{"cert": "{pem}", "key": "a", "ca": "a"}}}}"#),
     ] {
         fs::write(&file, config).expect("a file");
@@ -668,7 +729,8 @@ fn an_expired_certificate_is_named_with_a_remedy() {
     for (name, pem) in [("ca.pem", ca_pem), ("n1.pem", pem), ("n1-key.pem", key.serialize_pem())] {
         fs::write(dir.0.join(name), pem).expect("a file");
     }
-    let args = ["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"];
+    let args =
+        ["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"];
     fails(&args, 2, ["n1.pem", "expired", "issue a new one"]);
 
     // And an expired CA issues nothing.
@@ -745,8 +807,9 @@ fn client(dir: &Scratch, name: &str, connect: &str, timeout_ms: &str, command: &
 fn a_client_uses_a_cluster_from_outside() {
     let dir = Scratch::with_certs(&["n1", "n2", "n3", "--client", "web", "--client", "guest"]);
     let ports = ports();
-    let mut nodes =
-        Vec::from([0, 1, 2].map(|which| start(&dir, ports, which, &["--allow-client", "web=app/"])));
+    let mut nodes = Vec::from(
+        [0, 1, 2].map(|which| start(&dir, ports, which, &["--allow-client", "web=app/"])),
+    );
     nodes.iter_mut().for_each(|node| until("it is a member", || node.is_member()));
     let connect = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     let answer = |name: &str, command: &[&str]| {
@@ -758,7 +821,10 @@ fn a_client_uses_a_cluster_from_outside() {
     assert_eq!(answer("web", &["get", "app/k"]), ("value two words\n".into(), Some(0)));
     assert_eq!(answer("web", &["get", "app/none"]), ("absent\n".into(), Some(5)));
     let (refused, code) = answer("web", &["set", "k", "1"]);
-    assert!(refused.starts_with("refused: ") && refused.contains("app/") && code == Some(1), "{refused}");
+    assert!(
+        refused.starts_with("refused: ") && refused.contains("app/") && code == Some(1),
+        "{refused}"
+    );
     assert!(answer("web", &["metrics"]).0.contains("diskeyval ctl"));
     // It tries all nodes, and says why none has let it in.
     let done = client(&dir, "guest", &connect, "500", &["get", "app/k"]);
@@ -784,7 +850,8 @@ fn a_client_holds_a_lock_while_a_command_runs() {
     assert_eq!(node.ask("locks"), "[]");
     let mut holder = diskeyval();
     let _job =
-        Job::of(holder.args(["client", "--connect", &connect, "--certs", dir.path()]), "jobs").running();
+        Job::of(holder.args(["client", "--connect", &connect, "--certs", dir.path()]), "jobs")
+            .running();
     assert_eq!(client(&["lock", "jobs", "0", "true"]).status.code(), Some(124));
 }
 

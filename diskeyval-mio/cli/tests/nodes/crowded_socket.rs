@@ -13,8 +13,14 @@ use diskeyval_mio::Config;
 use crate::common::{Node, PATIENCE, Scratch, diskeyval, output_of, run, spawn, text, until};
 
 fn start(dir: &Scratch) -> Node {
-    let mut node =
-        Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    let mut node = Node::of(diskeyval().args([
+        "node",
+        "--alone",
+        "--proposal-timeout-ms",
+        "60s",
+        "--data",
+        dir.path(),
+    ]));
     node.set("serves", "yes");
     node
 }
@@ -57,7 +63,8 @@ fn a_caller_that_was_displaced_while_it_paused_goes_on_and_counts_once() {
 
 #[test]
 fn a_socket_that_stays_full_is_a_refusal_and_a_node_that_ends_an_unknown_outcome() {
-    for (answer, code) in [("refused: 16 requests are being answered already: try again later\n", 1), ("", 6)]
+    for (answer, code) in
+        [("refused: 16 requests are being answered already: try again later\n", 1), ("", 6)]
     {
         let dir = Scratch::new();
         let listener = UnixListener::bind(dir.file("socket")).expect("a socket");
@@ -66,7 +73,8 @@ fn a_socket_that_stays_full_is_a_refusal_and_a_node_that_ends_an_unknown_outcome
                 let _ = stream.write_all(answer.as_bytes());
             }
         });
-        let done = run(&["ctl", "--control", &dir.file("socket"), "--timeout-ms", "2s", "add", "n", "1"]);
+        let done =
+            run(&["ctl", "--control", &dir.file("socket"), "--timeout-ms", "2s", "add", "n", "1"]);
         assert_eq!((done.status.code(), text(&done.stdout)), (Some(code), answer.to_owned()));
     }
 }
@@ -78,7 +86,9 @@ fn a_wait_ends_with_its_caller() {
     let node = diskeyval_mio::Node::start(config).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     // Nobody listens there, so the change would take a minute to fail.
-    let line = Line::Whole(format!("reconfigure n1 n2=127.0.0.1:{}", crate::common::ports::<1>()[0]).into());
+    let line = Line::Whole(
+        format!("reconfigure n1 n2=127.0.0.1:{}", crate::common::ports::<1>()[0]).into(),
+    );
     until("the change has begun, and is left", || {
         let answer = respond(&node, &line, 1000, &|| false).expect("a command").to_string();
         answer.contains("the caller has left")

@@ -47,7 +47,9 @@ impl Service {
     }
 
     fn spawn(args: &Vec<String>) -> Process {
-        spawn(diskeyval().args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()))
+        spawn(
+            diskeyval().args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()),
+        )
     }
 
     fn again(&mut self) {
@@ -60,14 +62,17 @@ impl Service {
 
     /// Starts a command that does not end by itself. Its input stays open.
     fn begin(&self, command: &[&str]) -> Process {
-        Process::start_piped(diskeyval().args(["ctl", "--data", &self.data]).args(command)).expect("it runs")
+        Process::start_piped(diskeyval().args(["ctl", "--data", &self.data]).args(command))
+            .expect("it runs")
     }
 
     /// Starts a shell script with the lock `job`, and waits for its first line.
     #[cfg(target_os = "linux")]
     fn job(&self, script: &str) -> Node {
         let mut ctl = diskeyval();
-        let job = Node::of(ctl.args(["ctl", "--data", &self.data, "lock", "job", "60", "sh", "-c", script]));
+        let job = Node::of(
+            ctl.args(["ctl", "--data", &self.data, "lock", "job", "60", "sh", "-c", script]),
+        );
         job.error("started");
         job
     }
@@ -79,7 +84,8 @@ impl Service {
         });
     }
 
-    /// Asks until the answer begins so: a node that has just been started answers as soon as it can.
+    /// Asks until the answer begins so: a node that has just been started answers as soon as it
+    /// can.
     fn does(&self, command: &[&str], start: &str) -> String {
         let mut said = String::new();
         until(&format!("{command:?} answers {start}"), || {
@@ -126,7 +132,8 @@ fn a_cluster_of_services_is_operated_by_ctl_alone() {
     let members: Value = serde_json::from_str(&nodes[2].does(&["members"], "[")).expect("JSON");
     assert_eq!(members.as_array().map(Vec::len), Some(4), "{members}");
 
-    // One after the other, as for another version of the program: each serves again before the next one ends.
+    // One after the other, as for another version of the program: each serves again before the next
+    // one ends.
     for which in 0..4 {
         nodes[which].quits();
         nodes[(which + 1) % 4].does(&["set", "upgraded", NAMES.get(which).unwrap_or(&"n4")], "ok ");
@@ -152,7 +159,11 @@ fn answers_have_exit_codes() {
     ] {
         let said = node.ctl(command);
         assert!(text(&said.stdout).starts_with(answer), "{command:?}: {}", text(&said.stdout));
-        assert_eq!((said.status.code(), text(&said.stderr).as_str()), (Some(code), ""), "{command:?}");
+        assert_eq!(
+            (said.status.code(), text(&said.stderr).as_str()),
+            (Some(code), ""),
+            "{command:?}"
+        );
     }
 
     // Several at once.
@@ -170,7 +181,8 @@ fn a_node_without_a_quorum_can_be_asked_while_a_command_waits() {
     let dir = Scratch::with_certs(&["n1"]);
     let [port, nobody] = ports();
     let peer = format!("n2=127.0.0.1:{nobody}");
-    let node = Service::start(&dir, "n1", port, &["--peer", &peer, "--proposal-timeout-ms", "3600000"]);
+    let node =
+        Service::start(&dir, "n1", port, &["--peer", &peer, "--proposal-timeout-ms", "3600000"]);
     node.status();
     let waiting = node.begin(&["set", "k", "v"]);
     until("the write waits", || node.json("metrics")["proposalsReceived"] == 1);
@@ -187,7 +199,11 @@ fn a_node_that_was_killed_or_is_damaged_can_be_asked_again() {
     }
     node.child.kill();
     fails(&["ctl", "--data", &node.data, "status"], 1, ["has ended", "start it again"]);
-    fails(&["ctl", "--data", dir.path(), "status"], 1, ["no node is running there", "no control socket"]);
+    fails(
+        &["ctl", "--data", dir.path(), "status"],
+        1,
+        ["no node is running there", "no control socket"],
+    );
     fails(
         &["ctl", "--data", &dir.file("removed"), "status"],
         1,
@@ -210,8 +226,18 @@ fn a_node_without_a_directory_has_its_control_socket_elsewhere() {
     let [port] = ports();
     let at = format!("{}/n1.sock", dir.path());
     let listen = format!("127.0.0.1:{port}");
-    let args =
-        ["node", "--id", "n1", "--listen", &listen, "--certs", dir.path(), "--control", &at, "--temporary"];
+    let args = [
+        "node",
+        "--id",
+        "n1",
+        "--listen",
+        &listen,
+        "--certs",
+        dir.path(),
+        "--control",
+        &at,
+        "--temporary",
+    ];
     let held = UnixListener::bind(&at).expect("it is free");
     fails(&args, 1, ["another process listens there", "a path of its own"]);
     drop(held);
@@ -243,7 +269,8 @@ fn a_lock_is_not_taken_for_a_caller_who_has_left() {
     waiting.wait().expect("a child");
     node.is_wanted_by(1);
     // Many can wait, and keep nobody else out.
-    let mut waiting: Vec<_> = (0..20).map(|_| node.begin(&["lock", "jobs", "3600", "true"])).collect();
+    let mut waiting: Vec<_> =
+        (0..20).map(|_| node.begin(&["lock", "jobs", "3600", "true"])).collect();
     node.is_wanted_by(21);
     assert_eq!(holder.finish(), Some(0));
     waiting.iter_mut().for_each(|job| assert!(job.wait().expect("a child").success()));
@@ -254,10 +281,12 @@ fn a_lock_is_not_taken_for_a_caller_who_has_left() {
 fn a_command_runs_while_a_lock_is_held_for_it() {
     let (dir, mut node) = Service::alone();
     node.does(&["set", "k", "v"], "ok ");
-    let lock = |seconds, command: &[&str]| node.ctl(&[&["lock", "a job", seconds], command].concat());
+    let lock =
+        |seconds, command: &[&str]| node.ctl(&[&["lock", "a job", seconds], command].concat());
 
     // Its input, output and exit code are those of the command.
-    let echo = node.begin(&["lock", "a job", "60", "sh", "-c", "cat; echo $DISKEYVAL_LOCK_TOKEN; exit 7"]);
+    let echo =
+        node.begin(&["lock", "a job", "60", "sh", "-c", "cat; echo $DISKEYVAL_LOCK_TOKEN; exit 7"]);
     let done = echo.finish(b"input\n", PATIENCE).expect("it ends");
     let said = text(&done.stdout);
     let token = said.strip_prefix("input\n").and_then(|token| token.trim_end().parse::<u64>().ok());
@@ -266,7 +295,9 @@ fn a_command_runs_while_a_lock_is_held_for_it() {
 
     // Another one waits in vain. A signal ends the command, and its end releases the lock.
     let mut holder = node.begin(&["lock", "a job", "60", "--", "sh", "-c", "echo; exec cat"]);
-    BufReader::new(holder.stdout.as_mut().expect("piped")).read_line(&mut String::new()).expect("it runs");
+    BufReader::new(holder.stdout.as_mut().expect("piped"))
+        .read_line(&mut String::new())
+        .expect("it runs");
     let refused = lock("0", &["echo", "never"]);
     assert_eq!((refused.status.code(), text(&refused.stdout).as_str()), (Some(124), ""));
     assert!(text(&refused.stderr).contains("another process holds the lock \"a job\""));
@@ -280,7 +311,9 @@ fn a_command_runs_while_a_lock_is_held_for_it() {
 
     // The lock is lost with the node, and the command is ended.
     let mut holder = node.begin(&["lock", "a job", "60", "sh", "-c", "echo; exec cat"]);
-    BufReader::new(holder.stdout.as_mut().expect("piped")).read_line(&mut String::new()).expect("it runs");
+    BufReader::new(holder.stdout.as_mut().expect("piped"))
+        .read_line(&mut String::new())
+        .expect("it runs");
     node.child.kill();
     let input = holder.stdin.take();
     let done = output_of(holder);
@@ -304,11 +337,16 @@ fn a_backup_is_where_its_caller_wants_it() {
         ctl.output().expect("it runs")
     };
     let done = ctl(&["backup", "two words.dkv"]);
-    assert!(done.status.success() && text(&done.stdout).starts_with("ok "), "{}", text(&done.stderr));
+    assert!(
+        done.status.success() && text(&done.stdout).starts_with("ok "),
+        "{}",
+        text(&done.stderr)
+    );
     let file = here.0.join("two words.dkv");
     assert_eq!(fs::metadata(&file).expect("a backup").permissions().mode() & 0o777, 0o600);
     let data = format!("{}/restored", here.path());
-    let restored = run(&["restore", "--from", file.to_str().expect("text"), "--data", &data, "--id", "n1"]);
+    let restored =
+        run(&["restore", "--from", file.to_str().expect("text"), "--data", &data, "--id", "n1"]);
     assert!(text(&restored.stdout).starts_with("3 keys"), "{}", text(&restored.stderr));
 
     let again = ctl(&["backup", "two words.dkv"]);
@@ -340,7 +378,9 @@ fn a_node_is_recorded_in_both_ways_and_the_commands_read_the_recordings() {
 
     let shown = text(&run(&["timeline", dir.path(), "--html", &page, "--at", "0"]).stdout);
     assert!(
-        ["Elections\n", "write (2 bytes)", "At second 0.000\n"].iter().all(|part| shown.contains(part)),
+        ["Elections\n", "write (2 bytes)", "At second 0.000\n"]
+            .iter()
+            .all(|part| shown.contains(part)),
         "{shown}"
     );
     assert!(fs::read_to_string(&page).expect("the page").contains("<title>timeline of n1</title>"));
@@ -359,6 +399,7 @@ fn a_node_is_recorded_in_both_ways_and_the_commands_read_the_recordings() {
     fails(&["replay", &full, "--to-script", &page], 2, ["exists already"]);
     let alone = run(&["replay", &full, "--to-script", &script]);
     assert!(
-        text(&alone.stderr).contains("not one of several voters") && !fs::exists(&script).expect("a name")
+        text(&alone.stderr).contains("not one of several voters")
+            && !fs::exists(&script).expect("a name")
     );
 }

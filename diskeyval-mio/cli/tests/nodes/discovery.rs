@@ -5,7 +5,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use diskeyval_mio::{Client, ClientConfig, Config, MemberRole, Node, Read, Redis, Standing, StartError};
+use diskeyval_mio::{
+    Client, ClientConfig, Config, MemberRole, Node, Read, Redis, Standing, StartError,
+};
 
 use crate::common::{PATIENCE, Scratch, ports, run, text, until};
 
@@ -19,8 +21,11 @@ pub(crate) fn replicas<const N: usize>(secret: &str) -> [Config; N] {
     let ports: [u16; N] = ports();
     let names = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     ports.map(|port| {
-        let mut config =
-            Config::discover(&names).expect("addresses").listen("127.0.0.1", port).secret(secret).bootstrap();
+        let mut config = Config::discover(&names)
+            .expect("addresses")
+            .listen("127.0.0.1", port)
+            .secret(secret)
+            .bootstrap();
         config.founding_grace = Duration::from_millis(100);
         config.allow("app".parse().expect("a name"))
     })
@@ -51,8 +56,8 @@ fn has_obstacle(node: &Node, part: &str) -> bool {
 #[test]
 fn replicas_of_both_adapters_found_a_cluster_hand_over_and_keep_their_ids() {
     let (dir, secret) = (Scratch::new(), secret());
-    let configs =
-        replicas::<4>(&secret).map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    let configs = replicas::<4>(&secret)
+        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
     let other = smol::block_on(diskeyval_smol::Node::start(configs[3].clone())).expect("it starts");
     let nodes = [&configs[0], &configs[1], &configs[2]].map(start);
     nodes.iter().for_each(|node| node.wait_ready(PATIENCE).expect("it is admitted"));
@@ -72,14 +77,16 @@ fn replicas_of_both_adapters_found_a_cluster_hand_over_and_keep_their_ids() {
     let back = start(&configs[place]);
     assert_eq!(*back.id(), id);
     until("it is admitted again", || back.status().expect("it runs").standing == Standing::Learner);
-    let config = ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", configs[place].port));
+    let config =
+        ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", configs[place].port));
     let client = Client::connect(config.expect("valid").secret(&secret)).expect("it starts");
     until("the client reads", || client.get("k").is_ok_and(|value| value.as_deref() == Some(b"v")));
 }
 
 /// Sends a Redis command whose reply has one line.
 fn redis(node: &Node, command: &str) -> String {
-    let mut stream = TcpStream::connect(node.redis_addr().expect("it has the port")).expect("it listens");
+    let mut stream =
+        TcpStream::connect(node.redis_addr().expect("it has the port")).expect("it listens");
     stream.write_all(format!("{command}\r\n").as_bytes()).expect("it reads");
     BufReader::new(stream).lines().next().expect("a reply").expect("text")
 }
@@ -96,18 +103,23 @@ fn a_replica_beyond_the_members_serves_all_calls_and_inherits_a_place() {
     });
     let nodes = configs.each_ref().map(start);
     nodes.iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
-    let find = |standing| nodes.iter().find(|node| node.status().expect("it runs").standing == standing);
-    let (observer, learner) = (find(Standing::Observer).expect("one"), find(Standing::Learner).expect("one"));
+    let find =
+        |standing| nodes.iter().find(|node| node.status().expect("it runs").standing == standing);
+    let (observer, learner) =
+        (find(Standing::Observer).expect("one"), find(Standing::Learner).expect("one"));
 
-    let (mut events, mirror) = (observer.events().expect("room"), observer.mirror("k").expect("a mirror"));
+    let (mut events, mirror) =
+        (observer.events().expect("room"), observer.mirror("k").expect("a mirror"));
     let lock = observer.lock("job", PATIENCE).expect("it is free");
     assert!(learner.try_lock("job", PATIENCE).expect("an answer").is_none());
     assert_eq!((redis(observer, "INCR k"), redis(learner, "INCR k")), (":1".into(), ":2".into()));
     assert_eq!(observer.add("k", 1).expect("it is written").value(), Some(3));
-    until("the mirror follows", || mirror.get("k").is_ok_and(|value| value.as_deref() == Some(b"3")));
+    until("the mirror follows", || {
+        mirror.get("k").is_ok_and(|value| value.as_deref() == Some(b"3"))
+    });
     assert!(observer.backup(Read::Linearizable).is_ok() && observer.snapshot().is_ok());
-    let config =
-        ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", observer.local_addr().port()));
+    let config = ClientConfig::new("app")
+        .and_then(|config| config.node("127.0.0.1", observer.local_addr().port()));
     let client = Client::connect(config.expect("valid").secret(&secret)).expect("it starts");
     until("the client is sent to a member", || client.counter("k") == Ok(3));
 
@@ -124,9 +136,10 @@ fn a_replica_beyond_the_members_serves_all_calls_and_inherits_a_place() {
 #[test]
 fn a_replica_with_a_directory_never_forgets_a_cluster() {
     let (dir, secret) = (Scratch::new(), secret());
-    let [mut first, mut second] =
-        replicas::<2>(&secret).map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
-    // The name lists only the first one, so the second meets the cluster some time before it is admitted.
+    let [mut first, mut second] = replicas::<2>(&secret)
+        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    // The name lists only the first one, so the second meets the cluster some time before it is
+    // admitted.
     for config in [&mut first, &mut second] {
         let discovery = config.discovery.as_mut().expect("it has one");
         (discovery.voters, discovery.names) = (1, discovery.names[..1].to_vec());
@@ -136,10 +149,13 @@ fn a_replica_with_a_directory_never_forgets_a_cluster() {
     let other = start(&second);
     let cluster = founder.status().expect("it runs").cluster_id;
     let has_joined = |node: &Node| node.status().expect("it runs").cluster_id == cluster;
-    until("it has met the cluster", || has_obstacle(&other, "there is a cluster") || has_joined(&other));
+    until("it has met the cluster", || {
+        has_obstacle(&other, "there is a cluster") || has_joined(&other)
+    });
     other.end();
     founder.end();
-    second.discovery = Config::discover(&format!("127.0.0.1:{}", second.port)).expect("an address").discovery;
+    second.discovery =
+        Config::discover(&format!("127.0.0.1:{}", second.port)).expect("an address").discovery;
     second.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
     let other = start(&second);
     until("it remembers", || has_obstacle(&other, "has known a cluster") || has_joined(&other));
@@ -195,11 +211,20 @@ fn a_secret_is_rotated_in_three_rounds_and_a_node_leaves() {
 fn certificates_of_a_secret_serve_nodes_with_files_and_restricted_clients() {
     let (dir, ports) = (Scratch::new(), ports::<2>());
     fs::write(dir.file("secret"), secret()).expect("a file");
-    let done =
-        run(&["certs", "--dir", dir.path(), "--secret-file", &dir.file("secret"), "n1", "--client", "app"]);
+    let done = run(&[
+        "certs",
+        "--dir",
+        dir.path(),
+        "--secret-file",
+        &dir.file("secret"),
+        "n1",
+        "--client",
+        "app",
+    ]);
     assert!(done.status.success() && !dir.0.join("ca-key.pem").exists(), "{}", text(&done.stderr));
     let members = [0, 1].map(|nth| (format!("n{nth}"), format!("127.0.0.1:{}", ports[nth])));
-    let config = |id| Config::new(id).and_then(|config| config.members(members.clone())).expect("valid");
+    let config =
+        |id| Config::new(id).and_then(|config| config.members(members.clone())).expect("valid");
     let _nodes = [
         config("n0").secret_file(&dir.file("secret")).allow("app=app/".parse().expect("valid")),
         config("n1")
@@ -207,10 +232,14 @@ fn certificates_of_a_secret_serve_nodes_with_files_and_restricted_clients() {
             .allow("app=app/".parse().expect("valid")),
     ]
     .map(|config| start(&config));
-    let config =
-        ClientConfig::new("app").and_then(|config| config.node("127.0.0.1", ports[0])).expect("valid");
-    let config =
-        config.tls_files(&dir.file("client-app.pem"), &dir.file("client-app-key.pem"), &dir.file("ca.pem"));
+    let config = ClientConfig::new("app")
+        .and_then(|config| config.node("127.0.0.1", ports[0]))
+        .expect("valid");
+    let config = config.tls_files(
+        &dir.file("client-app.pem"),
+        &dir.file("client-app-key.pem"),
+        &dir.file("ca.pem"),
+    );
     let client = Client::connect(config).expect("it starts");
     until("the client writes", || client.set("app/k", "v").is_ok());
     assert!(client.set("k", "v").is_err());
@@ -219,12 +248,14 @@ fn certificates_of_a_secret_serve_nodes_with_files_and_restricted_clients() {
 #[test]
 fn a_cluster_with_fixed_members_changes_over_to_discovery() {
     let (dir, secret) = (Scratch::new(), secret());
-    let discovering =
-        replicas::<4>(&secret).map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
-    let members = [0, 1, 2].map(|nth| (format!("n{nth}"), format!("127.0.0.1:{}", discovering[nth].port)));
+    let discovering = replicas::<4>(&secret)
+        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    let members =
+        [0, 1, 2].map(|nth| (format!("n{nth}"), format!("127.0.0.1:{}", discovering[nth].port)));
     let mut nodes = [0, 1, 2].map(|nth| {
-        let mut config =
-            Config::new(&members[nth].0).and_then(|config| config.members(members.clone())).expect("valid");
+        let mut config = Config::new(&members[nth].0)
+            .and_then(|config| config.members(members.clone()))
+            .expect("valid");
         config.persistence.clone_from(&discovering[nth].persistence);
         start(&config.secret(&secret).bootstrap())
     });
@@ -245,10 +276,13 @@ fn a_secret_in_place_of_its_file_is_not_printed() {
         .map(drop)
         .expect_err("no file");
     assert!(
-        matches!(error, StartError::Config(_)) && !format!("{error} {error:?}").contains(&secret[..8]),
+        matches!(error, StartError::Config(_))
+            && !format!("{error} {error:?}").contains(&secret[..8]),
         "{error}"
     );
-    assert!(!format!("{:?}", Config::new("n1").expect("a name").secret(&secret)).contains(&secret[..8]));
+    assert!(
+        !format!("{:?}", Config::new("n1").expect("a name").secret(&secret)).contains(&secret[..8])
+    );
 }
 
 #[test]
@@ -264,6 +298,7 @@ fn an_embedded_replica_opens_its_control_socket_where_that_is_possible() {
         let done = run(&["ctl", "--data", &dir.file(name), "status"]);
         assert!(text(&done.stdout).contains("\"discovery\""), "{}", text(&done.stderr));
     }
-    let _fixed = start(&Config::new("n1").expect("a name").secret(&secret()).persist(&dir.file("d")));
+    let _fixed =
+        start(&Config::new("n1").expect("a name").secret(&secret()).persist(&dir.file("d")));
     assert!(!dir.0.join("d/control.sock").exists());
 }

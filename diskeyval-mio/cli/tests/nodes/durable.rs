@@ -73,7 +73,10 @@ fn w3_what_was_acknowledged_survives_that_all_are_killed_at_once() {
     kill_all(nodes);
     let mut nodes = three.start_all();
     for number in 0..30 {
-        assert_eq!(value(&mut nodes[(number + 1) % 3], &format!("k{number}")), format!("value v{number}"));
+        assert_eq!(
+            value(&mut nodes[(number + 1) % 3], &format!("k{number}")),
+            format!("value v{number}")
+        );
     }
     nodes[0].set("after", "1");
 }
@@ -89,8 +92,12 @@ fn w3_nodes_that_are_killed_under_load_lose_no_acknowledged_write() {
     let done = run(args.iter().chain(&rhythm));
     let (told, errors) = (text(&done.stdout), text(&done.stderr));
     assert!(done.status.success(), "{told}\n{errors}");
-    assert!(errors.contains("  the leader node-") && errors.contains("all nodes are killed"), "{errors}");
-    let history = lines::read(BufReader::new(File::open(&file).expect("a history"))).expect("understood");
+    assert!(
+        errors.contains("  the leader node-") && errors.contains("all nodes are killed"),
+        "{errors}"
+    );
+    let history =
+        lines::read(BufReader::new(File::open(&file).expect("a history"))).expect("understood");
     let report = check(&history);
     assert!(report.is_clean() && report.undecided.is_empty(), "{report}");
     assert!(report.unknown > 0 || report.operations > 0, "{report}");
@@ -98,7 +105,8 @@ fn w3_nodes_that_are_killed_under_load_lose_no_acknowledged_write() {
 
 // ---- Watches ------------------------------------------------------------------------------------------
 
-/// Follows the changes of `k/` by `diskeyval ctl`, at whatever node answers, from one stored position to the next.
+/// Follows the changes of `k/` by `diskeyval ctl`, at whatever node answers, from one stored
+/// position to the next.
 struct Follower {
     position: String,
     /// Revision and value of each update, in the order in which they came.
@@ -114,7 +122,9 @@ impl Follower {
     /// Asks once. Returns `false` if the node does not answer, as one that was killed.
     fn ask(&mut self, data: &str) -> bool {
         let done = run(&["ctl", "--data", data, "changes", "k/", &self.position, "60"]);
-        let Ok(told) = serde_json::from_slice::<serde_json::Value>(&done.stdout) else { return false };
+        let Ok(told) = serde_json::from_slice::<serde_json::Value>(&done.stdout) else {
+            return false;
+        };
         self.position = told["position"].as_str().expect("a position").to_owned();
         self.gaps += usize::from(told["gap"] == true);
         for update in told["updates"].as_array().into_iter().flatten() {
@@ -161,7 +171,8 @@ impl Writer {
 fn a_watcher_sees_each_change_once_through_kills_of_all_nodes() {
     let three = Three::new(&[]);
     let mut nodes = three.start_all();
-    let position = nodes[0].json("changes k/ now 0")["position"].as_str().expect("a position").to_owned();
+    let position =
+        nodes[0].json("changes k/ now 0")["position"].as_str().expect("a position").to_owned();
     let places = [0, 1, 2].map(|which| three.data(which));
     let follower = thread::spawn(move || {
         let mut follower = Follower::from(&position);
@@ -229,7 +240,9 @@ pub(crate) fn last_segment(data: &str) -> PathBuf {
     let mut segments: Vec<_> = fs::read_dir(data)
         .expect("a directory")
         .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("wal-")))
+        .filter(|path| {
+            path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("wal-"))
+        })
         .filter(|path| end_of_writing(path) > 0)
         .collect();
     segments.sort();
@@ -242,13 +255,14 @@ fn end_of_writing(path: &Path) -> usize {
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| (last / BLOCK + 1) * BLOCK)
 }
 
-/// Changes the first byte of the records of a flush in the middle of a segment, and returns the name of the file.
-/// A later byte could be padding, which no checksum covers.
+/// Changes the first byte of the records of a flush in the middle of a segment, and returns the
+/// name of the file. A later byte could be padding, which no checksum covers.
 pub(crate) fn spoil_in_the_middle(path: &Path) -> String {
     const HEADER: usize = 80;
     let bytes = fs::read(path).expect("a file");
     let mut blocks = bytes.chunks(BLOCK).take(end_of_writing(path) / 2 / BLOCK + 1);
-    let at = blocks.rposition(|block| block.starts_with(b"dkvflush")).expect("a flush") * BLOCK + HEADER;
+    let at =
+        blocks.rposition(|block| block.starts_with(b"dkvflush")).expect("a flush") * BLOCK + HEADER;
     let file = File::options().write(true).open(path).expect("a file");
     file.write_all_at(&[!bytes[at]], at as u64).expect("written");
     path.file_name().expect("a file").to_str().expect("text").to_owned()
@@ -265,15 +279,18 @@ fn w4_a_torn_tail_makes_no_node_forget() {
     }
     kill_all(nodes);
 
-    // One has garbage there, one a half of a header of a flush, one a single bit. A whole header would be damage: a
-    // crash moves none to where it does not belong.
+    // One has garbage there, one a half of a header of a flush, one a single bit. A whole header
+    // would be damage: a crash moves none to where it does not belong.
     let paths = [0, 1, 2].map(|which| last_segment(&three.data(which)));
-    let files = paths.each_ref().map(|path| File::options().write(true).open(path).expect("a file"));
+    let files =
+        paths.each_ref().map(|path| File::options().write(true).open(path).expect("a file"));
     let ends = paths.each_ref().map(|path| end_of_writing(path));
     let garbage: Vec<u8> = (1..=251_u8).cycle().take(3 * BLOCK + 100).collect();
     files[0].write_all_at(&garbage, ends[0] as u64).expect("written");
     let whole = fs::read(&paths[1]).expect("a file");
-    files[1].write_all_at(&whole[ends[1] - BLOCK..][..HALF_A_HEADER], ends[1] as u64).expect("written");
+    files[1]
+        .write_all_at(&whole[ends[1] - BLOCK..][..HALF_A_HEADER], ends[1] as u64)
+        .expect("written");
     files[2].write_all_at(&[1], (ends[2] + BLOCK / 2) as u64).expect("written");
 
     let mut nodes = three.start_all();
@@ -306,7 +323,10 @@ fn w4_a_damaged_file_keeps_its_node_out_and_is_named() {
         node.set(&format!("k{number}"), &"v".repeat(1000));
     }
     let told = looked_into("dump", &data, 0);
-    assert!(told.contains("a node is at work") && told.contains("superblock: 8192 bytes"), "{told}");
+    assert!(
+        told.contains("a node is at work") && told.contains("superblock: 8192 bytes"),
+        "{told}"
+    );
     node.quits();
     let told = looked_into("verify", &data, 0);
     assert!(told.contains("sound") && !told.contains("at work"), "{told}");
@@ -329,7 +349,8 @@ fn w4_a_damaged_file_keeps_its_node_out_and_is_named() {
 /// Files of a directory that were set aside, by name.
 fn set_aside(data: &str) -> Vec<String> {
     let entries = fs::read_dir(data).expect("a directory");
-    let names = entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("text"));
+    let names =
+        entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("text"));
     let mut names: Vec<String> = names.filter(|name| name.starts_with("aside-")).collect();
     names.sort();
     names
@@ -419,7 +440,8 @@ fn one_survivor_of_three_serves_again_and_the_lost_two_do_not_disturb_it() {
     let told = recovered(&data, &[], 4);
     assert!(told.contains("node n3") && told.contains(former.as_str().expect("an id")), "{told}");
     assert!(
-        told.contains("lost: any write that the other nodes") && told.contains("--accept-data-loss"),
+        told.contains("lost: any write that the other nodes")
+            && told.contains("--accept-data-loss"),
         "{told}"
     );
     assert_eq!(contents(&data), before);
@@ -428,7 +450,8 @@ fn one_survivor_of_three_serves_again_and_the_lost_two_do_not_disturb_it() {
     assert!(looked_into("verify", &data, 0).contains("sound"));
     let after = contents(&data);
     for (name, bytes) in before.iter().filter(|(name, _)| *name != "superblock") {
-        let aside = after.iter().find(|(aside, _)| aside.starts_with("aside-") && aside.ends_with(name));
+        let aside =
+            after.iter().find(|(aside, _)| aside.starts_with("aside-") && aside.ends_with(name));
         assert_eq!(aside.map(|(_, bytes)| bytes), Some(bytes), "{name} is not removed");
     }
 
@@ -490,16 +513,23 @@ fn a_damaged_survivor_goes_on_from_what_can_be_verified_and_says_what_cannot() {
     assert!(told.contains(&format!("left out: {name} from byte")), "{told}");
     assert!(told.contains("lost: entries up to"), "{told}");
     recovered(&data, &["--accept-data-loss"], 0);
-    let aside = set_aside(&data).into_iter().find(|aside| aside.ends_with(&name)).expect("the damaged file");
+    let aside = set_aside(&data)
+        .into_iter()
+        .find(|aside| aside.ends_with(&name))
+        .expect("the damaged file");
     assert_eq!(fs::read(Path::new(&data).join(aside)).expect("a file"), damaged);
 
     let mut survivor = three.start(2);
     until("it serves", || survivor.is_member());
-    let found: Vec<bool> =
-        (0..40).map(|number| value(&mut survivor, &format!("k{number}")).starts_with("value ")).collect();
+    let found: Vec<bool> = (0..40)
+        .map(|number| value(&mut survivor, &format!("k{number}")).starts_with("value "))
+        .collect();
     let kept = found.iter().take_while(|found| **found).count();
     assert!(kept > 0 && kept < 40, "{kept}");
-    assert!(found[kept..].iter().all(|found| !found), "up to some entry, and nothing after it: {found:?}");
+    assert!(
+        found[kept..].iter().all(|found| !found),
+        "up to some entry, and nothing after it: {found:?}"
+    );
     survivor.set("k39", "again");
     // It was done, and needs to be done no more.
     drop(survivor);
@@ -554,7 +584,8 @@ fn the_directory_of_another_node_is_refused_by_both_names() {
     drop(node);
     fails(&other, 2, ["mine", "yours", "its own"]);
     let renamed =
-        [&["node", "--id", "yours", "--listen", "127.0.0.1:0", "--cluster", "x"][..], &more].concat();
+        [&["node", "--id", "yours", "--listen", "127.0.0.1:0", "--cluster", "x"][..], &more]
+            .concat();
     fails(&renamed, 2, ["\"x\"", "\"diskeyval\""]);
 
     // The refused node has released the directory.
@@ -567,17 +598,20 @@ fn the_directory_of_another_node_is_refused_by_both_names() {
 #[test]
 fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
     let three = Three::new(&[]);
-    let mounts: Vec<_> = (0..3).filter_map(|which| Mounted::new(three.data(which), "80m")).collect();
+    let mounts: Vec<_> =
+        (0..3).filter_map(|which| Mounted::new(three.data(which), "80m")).collect();
     if mounts.len() < 3 {
         return;
     }
     let mut nodes = three.start_all();
     nodes[0].set("before", "1");
-    // A follower with one segment less than the others would fall behind, and serve only local reads.
+    // A follower with one segment less than the others would fall behind, and serve only local
+    // reads.
     for which in 0..3 {
         until("two segments and the reserve are allocated", || {
             let files = fs::read_dir(three.data(which)).expect("a directory");
-            files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum::<u64>() >= 40 << 20
+            files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum::<u64>()
+                >= 40 << 20
         });
     }
     let fillers: Vec<_> = mounts.iter().map(Mounted::fill).collect();
@@ -587,10 +621,12 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
         let answer = nodes[written % 3].ask(format!("set large-{} {large}", written % 7));
         written += 1;
         let for_room = answer.contains("disk") && answer.contains("full");
-        // The leader may have appended a write just before its followers have reported their full disks.
+        // The leader may have appended a write just before its followers have reported their full
+        // disks.
         let is_in_doubt = answer.starts_with("unknown: ");
         assert!(
-            answer.starts_with("ok ") || (answer.starts_with("refused: ") || is_in_doubt) && for_room,
+            answer.starts_with("ok ")
+                || (answer.starts_with("refused: ") || is_in_doubt) && for_room,
             "{answer}"
         );
         for_room && !is_in_doubt
@@ -619,7 +655,8 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
 
 // ---- Removed files ------------------------------------------------------------------------------------
 
-/// The scrub of a small store rests for a minute after its first pass, and the node has to notice a removal meanwhile.
+/// The scrub of a small store rests for a minute after its first pass, and the node has to notice a
+/// removal meanwhile.
 #[test]
 fn files_that_are_removed_under_an_idle_node_come_back() {
     let dir = Scratch::new();
@@ -629,19 +666,25 @@ fn files_that_are_removed_under_an_idle_node_come_back() {
     node.is_seated();
     node.set("before", "1");
     let files = || {
-        let names =
-            fs::read_dir(&data).expect("a directory").map(|entry| entry.expect("an entry").file_name());
+        let names = fs::read_dir(&data)
+            .expect("a directory")
+            .map(|entry| entry.expect("an entry").file_name());
         names
             .filter(|name| name == "superblock" || name.as_encoded_bytes().starts_with(b"wal-"))
             .collect::<BTreeSet<_>>()
     };
-    // Each removal is noticed at another read, and a pass has two. So the later ones fall into the rest.
+    // Each removal is noticed at another read, and a pass has two. So the later ones fall into the
+    // rest.
     for round in 0..4 {
         let before = files();
         if round % 2 == 0 {
-            before.iter().for_each(|name| fs::remove_file(Path::new(&data).join(name)).expect("it is there"));
+            before.iter().for_each(|name| {
+                fs::remove_file(Path::new(&data).join(name)).expect("it is there")
+            });
         } else {
-            fs::remove_dir_all(&data).and_then(|()| fs::create_dir(&data)).expect("a new directory");
+            fs::remove_dir_all(&data)
+                .and_then(|()| fs::create_dir(&data))
+                .expect("a new directory");
         }
         until("the files are back", || files().is_superset(&before));
     }

@@ -1,4 +1,5 @@
-//! Every key that a port can make survives `export` and `import`, and released exports keep their meaning.
+//! Every key that a port can make survives `export` and `import`, and released exports keep their
+//! meaning.
 
 mod limits;
 mod sources;
@@ -42,7 +43,10 @@ impl Store {
     /// Runs a command that must fail, and leave the store empty. Returns stderr.
     fn fails(&self, args: &[&str], code: i32) -> String {
         let done = run(["ctl", "--control", &self.dir.file("control")].iter().chain(args));
-        assert!(done.status.code() == Some(code) && self.content().is_empty(), "{args:?}: {done:?}");
+        assert!(
+            done.status.code() == Some(code) && self.content().is_empty(),
+            "{args:?}: {done:?}"
+        );
         text(&done.stderr)
     }
 
@@ -56,7 +60,10 @@ impl Store {
     }
 
     fn clear(&self) {
-        _ = self.node.batch(self.content().into_keys().map(Op::delete).collect::<Vec<_>>()).expect("a write");
+        _ = self
+            .node
+            .batch(self.content().into_keys().map(Op::delete).collect::<Vec<_>>())
+            .expect("a write");
     }
 }
 
@@ -64,8 +71,9 @@ const DAY: u64 = 86_400;
 
 /// Any bytes, with many of those that mean something to JSON, to a line or to an escape.
 fn bytes() -> impl Strategy<Value = Vec<u8>> {
-    let special =
-        select(&["\\", "\\x", "41", "\"", " ", "\n", "\r", "\0", "#", "--", "ü", "\u{feff}", "\u{2028}"][..]);
+    let special = select(
+        &["\\", "\\x", "41", "\"", " ", "\n", "\r", "\0", "#", "--", "ü", "\u{feff}", "\u{2028}"][..],
+    );
     vec(prop_oneof![4 => special.prop_map(Vec::from), 1 => vec(any::<u8>(), 0..3)], 0..6)
         .prop_map(|parts| parts.concat())
 }
@@ -103,17 +111,23 @@ fn every_key_survives_export_and_import() {
 #[test]
 fn both_formats_of_exports_give_the_same_keys() {
     let store = Store::start();
-    let golden =
-        |version: u8| format!("{}/tests/fixtures/export-{version}.jsonl", env!("CARGO_MANIFEST_DIR"));
+    let golden = |version: u8| {
+        format!("{}/tests/fixtures/export-{version}.jsonl", env!("CARGO_MANIFEST_DIR"))
+    };
     let get = |key: &'static [u8]| store.node.get(key).expect("a read").expect("a value");
     let said = store.fails(&["import", &golden(1)], 2);
     assert!(said.contains("--literal") && said.contains("--escaped"), "{said}");
     store.fails(&["import", &golden(1), "--literal", "--escaped"], 2);
-    for (version, flags) in [(1, &["--escaped"][..]), (2, &[]), (2, &["--escaped"]), (2, &["--literal"])] {
+    for (version, flags) in
+        [(1, &["--escaped"][..]), (2, &[]), (2, &["--escaped"]), (2, &["--literal"])]
+    {
         let [_, warnings] = store.ctl(&[&["import", &golden(version)][..], flags].concat());
         assert_eq!(warnings, "");
         assert_eq!([get(b"shell"), get(b"\xff")], [&br"printf \x1b"[..], b"\x00\xfe"]);
-        assert_eq!(store.ctl(&["export", ""])[0], fs::read_to_string(golden(2)).expect("a golden file"));
+        assert_eq!(
+            store.ctl(&["export", ""])[0],
+            fs::read_to_string(golden(2)).expect("a golden file")
+        );
         store.clear();
     }
     store.ctl(&["import", &golden(1), "--literal"]);

@@ -1,5 +1,5 @@
-//! What is of this adapter alone, functions that a node calls first of all, and what compiles. What the async adapter has as well is
-//! tested by the suite.
+//! What is of this adapter alone, functions that a node calls first of all, and what compiles. What
+//! the async adapter has as well is tested by the suite.
 
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -71,7 +71,9 @@ fn keys_and_values_may_be_borrowed() {
     assert_eq!(node.get(&name).expect("read"), Some(Bytes::copy_from_slice(&number)));
     let swap = node.compare_and_set(borrowed, Expect::value(number), vec![1]).expect("committed");
     assert!(swap.swapped());
-    node.submit(Command::compare_and_set(borrowed, Expect::value([1]), "")).wait().expect("committed");
+    node.submit(Command::compare_and_set(borrowed, Expect::value([1]), ""))
+        .wait()
+        .expect("committed");
     node.submit(Command::delete(&name)).wait().expect("committed");
     assert_eq!(node.get(name).expect("read"), None);
     cluster.end();
@@ -142,12 +144,15 @@ struct Witness(AtomicBool);
 
 impl Wake for Witness {
     fn wake(self: Arc<Self>) {
-        self.0
-            .store(thread::current().name().is_some_and(|name| name.ends_with("-events")), Ordering::SeqCst);
+        self.0.store(
+            thread::current().name().is_some_and(|name| name.ends_with("-events")),
+            Ordering::SeqCst,
+        );
     }
 }
 
-/// Writes with short callbacks until their thread runs the node, and calls `function` in the next one.
+/// Writes with short callbacks until their thread runs the node, and calls `function` in the next
+/// one.
 fn while_callbacks_run_the_node<T: Send + 'static>(
     node: &Node,
     function: impl FnOnce(&Node) -> T + Send + 'static,
@@ -162,7 +167,8 @@ fn while_callbacks_run_the_node<T: Send + 'static>(
         for _ in 0..8 {
             let (witness, once, handle) = (witness.clone(), once.clone(), node.clone());
             node.submit(Command::set("k", "v")).on_complete(move |_| {
-                let taken = once.lock().expect("no panic").take_if(|_| witness.0.load(Ordering::SeqCst));
+                let taken =
+                    once.lock().expect("no panic").take_if(|_| witness.0.load(Ordering::SeqCst));
                 if let Some((function, sender)) = taken {
                     sender.send(function(&handle)).expect("the test still listens");
                 }
@@ -179,7 +185,10 @@ fn a_function_may_block_while_its_thread_runs_the_node() {
     let cluster = cluster(1);
     for round in 0..10_u8 {
         let write = move |node: &Node| node.set("round", [round]).and_then(|_| node.get("round"));
-        assert_eq!(while_callbacks_run_the_node(cluster.node(0), write), Ok(Some(vec![round].into())));
+        assert_eq!(
+            while_callbacks_run_the_node(cluster.node(0), write),
+            Ok(Some(vec![round].into()))
+        );
     }
     while_callbacks_run_the_node(cluster.node(0), Node::end);
     assert_eq!(cluster.node(0).set("k", "v"), Err(Error::Refused(Refusal::Stopped)));
@@ -197,7 +206,8 @@ fn a_node_goes_on_and_ends_after_the_thread_of_callbacks_has_run_it() {
     cluster.end();
 }
 
-/// Even one whose request comes in the very last turn: on the thread that drives the node it would wait for itself.
+/// Even one whose request comes in the very last turn: on the thread that drives the node it would
+/// wait for itself.
 #[test]
 fn a_function_may_wait_for_the_end_that_it_is_told_of() {
     for _ in 0..repeats(4, 20) {
@@ -236,11 +246,15 @@ macro_rules! json_and_counters {
         let numbers = node.typed_json::<i64>();
         let mut watcher = $wait(numbers.watch(KeyRange::one("a")))?;
         assert!(matches!($wait(node.add("a", 5))?, diskeyval_mio::Added::Value { value: 5, .. }));
-        let Some(WatchEvent::Update(update)) = $wait(watcher.next_timeout(AGES)) else { panic!("an update") };
+        let Some(WatchEvent::Update(update)) = $wait(watcher.next_timeout(AGES)) else {
+            panic!("an update")
+        };
         assert_eq!((update.value?, $wait(numbers.get("a"))?), (Some(5), Some(5)));
         for applies in [true, false] {
-            let batch =
-                [numbers.set_op("a", &6)?.only_if(numbers.expect_value(&5)?), numbers.set_op("b", &1)?];
+            let batch = [
+                numbers.set_op("a", &6)?.only_if(numbers.expect_value(&5)?),
+                numbers.set_op("b", &1)?,
+            ];
             assert_eq!($wait(node.batch(batch))?.applied, applies);
         }
         $wait(numbers.update("b", |found| found.unwrap_or_default() - 3))?;

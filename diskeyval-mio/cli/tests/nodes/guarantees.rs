@@ -1,4 +1,5 @@
-//! Guarantees that have to hold on real nodes beside other work: long queues, other threads, a full store.
+//! Guarantees that have to hold on real nodes beside other work: long queues, other threads, a full
+//! store.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
@@ -45,7 +46,8 @@ fn a_dropped_write_takes_effect_before_the_release_of_its_lock() -> Result<(), E
     let cluster = cluster(None);
     let (next, follower) = leader_and_follower(&cluster);
     let lock = follower.lock("account", PATIENCE)?;
-    let _queue: Vec<_> = (0..20).map(|_| follower.submit(Command::set("upload", vec![0; 1 << 20]))).collect();
+    let _queue: Vec<_> =
+        (0..20).map(|_| follower.submit(Command::set("upload", vec![0; 1 << 20]))).collect();
     drop((follower.submit(Command::set("account", "former holder")), lock));
     let _lock = next.lock("account", PATIENCE)?;
     assert_eq!(next.get("account")?, Some("former holder".into()));
@@ -57,7 +59,9 @@ fn the_last_of_many_dropped_writes_stays() -> Result<(), Error> {
     let cluster = cluster(None);
     let client = cluster.client().expect("a client").with_timeout(PATIENCE);
     let follower = leader_and_follower(&cluster).1;
-    for submit in [&(|write| follower.submit(write)) as &dyn Fn(_) -> _, &|write| client.submit(write)] {
+    for submit in
+        [&(|write| follower.submit(write)) as &dyn Fn(_) -> _, &|write| client.submit(write)]
+    {
         for round in 0..30 {
             for step in 0..30 {
                 let mut write = submit(Command::set("progress", format!("{round}/{step}")));
@@ -86,9 +90,14 @@ fn a_full_store_elects_a_job_and_moves_a_key_and_a_full_reserve_is_an_error() ->
         Ok::<_, Error>(())
     })?;
 
-    let _locks: Vec<_> = (0..100).map_while(|name| node.lock(format!("{name}"), PATIENCE).ok()).collect();
-    let elected = node.with_timeout(Duration::from_millis(500)).campaign("another", PATIENCE).next();
-    assert!(matches!(elected, Some(Err(Error::Refused(Refusal::OutOfMemory { .. })))), "{elected:?}");
+    let _locks: Vec<_> =
+        (0..100).map_while(|name| node.lock(format!("{name}"), PATIENCE).ok()).collect();
+    let elected =
+        node.with_timeout(Duration::from_millis(500)).campaign("another", PATIENCE).next();
+    assert!(
+        matches!(elected, Some(Err(Error::Refused(Refusal::OutOfMemory { .. })))),
+        "{elected:?}"
+    );
     Ok(())
 }
 

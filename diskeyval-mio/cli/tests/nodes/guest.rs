@@ -1,4 +1,5 @@
-//! A node in the process of a program: how its end is reported, and what the program's log and forks do to it. For both adapters.
+//! A node in the process of a program: how its end is reported, and what the program's log and
+//! forks do to it. For both adapters.
 
 use std::io::{self, Read as _, Write};
 use std::net::TcpStream;
@@ -9,7 +10,9 @@ use std::time::Duration;
 use std::{env, thread};
 
 use bytes::Bytes;
-use diskeyval_mio::{Config, Error, Fault, KeyRange, Read, Redis, Refusal, StorageFault, WatchEvent};
+use diskeyval_mio::{
+    Config, Error, Fault, KeyRange, Read, Redis, Refusal, StorageFault, WatchEvent,
+};
 use fork::Fork;
 use rustix::process::{Resource, Rlimit, setrlimit};
 use signal_hook::consts::{SIGTERM, SIGXFSZ};
@@ -27,7 +30,12 @@ fn in_own_process(test: impl FnOnce() -> Outcome) {
         return test().expect("no error");
     }
     let output = crate::common::this_test().env(MARK, "").output().expect("it runs");
-    assert!(text(&output.stdout).contains("1 passed"), "{}{}", text(&output.stdout), text(&output.stderr));
+    assert!(
+        text(&output.stdout).contains("1 passed"),
+        "{}{}",
+        text(&output.stdout),
+        text(&output.stderr)
+    );
 }
 
 /// Runs a part of a test in a forked child.
@@ -40,7 +48,11 @@ fn in_child(test: impl FnOnce() -> Outcome) {
         let has_failed = catch_unwind(AssertUnwindSafe(|| test().expect("no error"))).is_err();
         signal_hook::low_level::exit(has_failed.into());
     };
-    assert_eq!(fork::waitpid(child).expect("it ends"), 0, "the child has failed (256), or hangs (512)");
+    assert_eq!(
+        fork::waitpid(child).expect("it ends"),
+        0,
+        "the child has failed (256), or hangs (512)"
+    );
 }
 
 fn patient(mut config: Config) -> Config {
@@ -95,7 +107,8 @@ macro_rules! tests {
 
             use super::*;
 
-            /// Ends a node beside a campaign and a registration. Checks that all report the same, and returns that.
+            /// Ends a node beside a campaign and a registration. Checks that all report the same,
+            /// and returns that.
             fn fault_after(node: &Node, end: impl FnOnce()) -> Option<Fault> {
                 let mut campaign = node.campaign("job", TTL);
                 let held = $wait(node.lock("job", TTL)).expect("it is free");
@@ -287,11 +300,9 @@ fn a_child_starts_nodes_with_smol_only_if_its_parent_has_not() {
         smol::block_on(cluster.end());
         in_child(|| {
             let errors = [start().err(), smol::block_on(cluster.client()).err()];
-            assert!(
-                errors
-                    .iter()
-                    .all(|error| error.as_ref().is_some_and(|error| error.to_string().contains("forked")))
-            );
+            assert!(errors.iter().all(|error| {
+                error.as_ref().is_some_and(|error| error.to_string().contains("forked"))
+            }));
             smol::block_on(cluster.node(0).sleep(Duration::from_millis(1)));
             Ok(())
         });

@@ -1,4 +1,5 @@
-//! A lock of a program ends by its holder, however its node, its client or its process ends. Each test runs with both adapters.
+//! A lock of a program ends by its holder, however its node, its client or its process ends. Each
+//! test runs with both adapters.
 
 use std::io::{self, Write};
 use std::process;
@@ -34,13 +35,18 @@ fn of_client(config: &Config) -> ClientConfig {
 
 /// In the process of a program, returns its name and its configuration.
 fn as_program() -> Option<(String, Config)> {
-    Some((env::var(NAME).ok()?, serde_json::from_str(&env::var(CONFIG).ok()?).expect("a configuration")))
+    Some((
+        env::var(NAME).ok()?,
+        serde_json::from_str(&env::var(CONFIG).ok()?).expect("a configuration"),
+    ))
 }
 
 /// Starts the present test again, to play a program.
 fn program(name: &str, config: &Config) -> common::Node {
     common::Node::of(
-        common::this_test().env(NAME, name).env(CONFIG, serde_json::to_string(config).expect("JSON")),
+        common::this_test()
+            .env(NAME, name)
+            .env(CONFIG, serde_json::to_string(config).expect("JSON")),
     )
 }
 
@@ -54,8 +60,13 @@ fn vanish() {
     kill_process(getpid(), Signal::KILL).expect("it may");
 }
 
-/// Returns whether the lock and the leased key that a program has had are still there after its end.
-fn leaves_behind(mut program: common::Node, node: &diskeyval_mio::Node, name: &'static str) -> [bool; 2] {
+/// Returns whether the lock and the leased key that a program has had are still there after its
+/// end.
+fn leaves_behind(
+    mut program: common::Node,
+    node: &diskeyval_mio::Node,
+    name: &'static str,
+) -> [bool; 2] {
     program.error("has worked");
     program.ended();
     let mut found = None;
@@ -131,7 +142,8 @@ macro_rules! tests {
             #[test]
             fn a_node_whose_last_handle_is_dropped_keeps_the_lock_of_its_holder() {
                 let [first, others @ ..] = replicas::<4>(&secret());
-                let (node, [other, ..]) = ($run(Node::start(first)).expect("it starts"), &start(others));
+                let (node, [other, ..]) =
+                    ($run(Node::start(first)).expect("it starts"), &start(others));
                 let (lock, _lease) = hold(&node, "job");
                 until("all are members", || other.members().expect("it runs").len() == 4);
                 drop(node);

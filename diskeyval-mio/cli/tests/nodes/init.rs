@@ -10,7 +10,8 @@ use rustix::process::Signal;
 use crate::common::replicas::{replica_of, scratch, settle};
 use crate::common::*;
 
-/// Three nodes without `bootstrap`, with short grace periods: a silent member would be left out after a second.
+/// Three nodes without `bootstrap`, with short grace periods: a silent member would be left out
+/// after a second.
 struct Cluster {
     dir: Scratch,
     ports: [u16; 3],
@@ -31,8 +32,15 @@ impl Cluster {
             return replica_of(with_defaults(), &self.dir, &self.ports, self.ports[which], more);
         }
         let mut command = with_defaults();
-        command.args(["node", "--id", NAMES[which], "--listen", &format!("127.0.0.1:{}", self.ports[which])]);
-        for (peer, port) in NAMES.iter().zip(self.ports).filter(|(peer, _)| **peer != NAMES[which]) {
+        command.args([
+            "node",
+            "--id",
+            NAMES[which],
+            "--listen",
+            &format!("127.0.0.1:{}", self.ports[which]),
+        ]);
+        for (peer, port) in NAMES.iter().zip(self.ports).filter(|(peer, _)| **peer != NAMES[which])
+        {
             command.args(["--peer", &format!("{peer}=127.0.0.1:{port}")]);
         }
         Node::of(
@@ -88,13 +96,19 @@ impl Cluster {
     #[track_caller]
     fn refuses(&self, which: usize, words: &[&str], why: &str) {
         let (code, answer) = self.ctl(which, words);
-        assert!(code == 1 && answer.starts_with("refused: ") && answer.contains(why), "{code}: {answer}");
+        assert!(
+            code == 1 && answer.starts_with("refused: ") && answer.contains(why),
+            "{code}: {answer}"
+        );
     }
 
     fn client(&self) -> Client {
-        let config = ClientConfig::new("web").expect("a name").secret_file(&self.dir.file("secret"));
         let config =
-            self.ports.iter().fold(config, |config, port| config.node("127.0.0.1", *port).expect("valid"));
+            ClientConfig::new("web").expect("a name").secret_file(&self.dir.file("secret"));
+        let config = self
+            .ports
+            .iter()
+            .fold(config, |config, port| config.node("127.0.0.1", *port).expect("valid"));
         Client::connect(config).expect("it starts")
     }
 }
@@ -117,7 +131,8 @@ fn token(client: &Client) -> u64 {
     token.expect("just looked")
 }
 
-/// Checks that a node names `init` in its log, its errors and `health`. Each of the two answers takes longer than the grace period.
+/// Checks that a node names `init` in its log, its errors and `health`. Each of the two answers
+/// takes longer than the grace period.
 fn waits_for_init(node: &mut Node) {
     node.error_with("diskeyval ctl init");
     node.refuses("set k v", "diskeyval ctl init");
@@ -161,12 +176,15 @@ fn a_cluster_needs_init_once_and_never_while_it_has_data() {
 #[test]
 fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher_tokens() {
     let cluster = Cluster::new(true);
-    let (nodes, client, backup) = (cluster.founded(), cluster.client(), cluster.dir.file("backup.dkv"));
+    let (nodes, client, backup) =
+        (cluster.founded(), cluster.client(), cluster.dir.file("backup.dkv"));
     // The backup takes several chunks.
     client
         .set(
             "large",
-            (0..200_000_u32).flat_map(|n| n.wrapping_mul(2_654_435_761).to_le_bytes()).collect::<Vec<u8>>(),
+            (0..200_000_u32)
+                .flat_map(|n| n.wrapping_mul(2_654_435_761).to_le_bytes())
+                .collect::<Vec<u8>>(),
         )
         .expect("committed");
     assert_eq!(cluster.ctl(0, &["backup", &backup]).0, 0);
@@ -177,10 +195,12 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
     let damaged = cluster.dir.file("damaged.dkv");
     fs::write(&damaged, b"shutdown\n".repeat(100_000)).expect("a file");
     assert_eq!(cluster.ctl(2, &["init", &damaged]).0, 2);
-    let (code, answer) = cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
+    let (code, answer) =
+        cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
     assert!(code == 0 && answer.starts_with("ok "), "{answer}");
     let members = nodes[2].json("members");
-    let voters = members.as_array().expect("a list").iter().filter(|member| member["part"] == "voter");
+    let voters =
+        members.as_array().expect("a list").iter().filter(|member| member["part"] == "voter");
     assert_eq!(voters.count(), 3, "{members}");
     settle(&mut nodes);
     assert_eq!(nodes[0].ask("get k"), "value v");
@@ -191,7 +211,9 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
     let mut nodes = cluster.lose_all(nodes);
     let empty = cluster.dir.file("empty.dkv");
     assert!(
-        Node::of(with_defaults().args(["node", "--alone"])).ask(format!("backup {empty}")).starts_with("ok ")
+        Node::of(with_defaults().args(["node", "--alone"]))
+            .ask(format!("backup {empty}"))
+            .starts_with("ok ")
     );
     assert_eq!(cluster.ctl(0, &["init", &empty]).0, 0);
     settle(&mut nodes);
@@ -247,7 +269,8 @@ fn members_in_memory_start_without_a_stopped_one_but_not_beside_a_paused_one() {
 #[test]
 fn init_is_refused_with_the_cause_and_the_remedy() {
     let cluster = Cluster::new(true);
-    let _joining = cluster.start_with(0, &["--data", &cluster.data(0), "--no-founding", "--bootstrap"]);
+    let _joining =
+        cluster.start_with(0, &["--data", &cluster.data(0), "--no-founding", "--bootstrap"]);
     cluster.refuses(0, &["init"], "remove that option");
     let _waiting = cluster.start(1);
     cluster.refuses(1, &["--timeout-ms", "3s", "init"], "127.0.0.1:");
@@ -268,7 +291,13 @@ fn a_node_of_a_cluster_needs_a_directory_or_temporary() {
     let secret = dir.file("secret");
     let said = ["no directory", "--data", "--temporary"];
     fails(
-        &["node", "--discover", &format!("127.0.0.1:{}", ports::<1>()[0]), "--secret-file", &secret],
+        &[
+            "node",
+            "--discover",
+            &format!("127.0.0.1:{}", ports::<1>()[0]),
+            "--secret-file",
+            &secret,
+        ],
         2,
         said,
     );
@@ -282,9 +311,11 @@ fn a_node_of_a_cluster_needs_a_directory_or_temporary() {
     let refused = diskeyval_mio::Node::start(unset.clone());
     assert!(matches!(refused, Err(StartError::Config(ConfigError::NoDirectory))), "{refused:?}");
     let in_code = Config::new("n1").expect("a name").secret_file(&secret);
-    for config in
-        [from(("DISKEYVAL_TEMPORARY", "true")), unset.persist_by_default(&dir.file("data")), in_code]
-    {
+    for config in [
+        from(("DISKEYVAL_TEMPORARY", "true")),
+        unset.persist_by_default(&dir.file("data")),
+        in_code,
+    ] {
         let node = diskeyval_mio::Node::start(config).expect("it starts");
         node.init().expect("it has a cluster");
         node.wait_serving(Duration::MAX).expect("it serves");

@@ -18,7 +18,8 @@ fn voters_are_counted_before_they_are_compared() {
     let too_many = node.reconfigure(vec![same; 8]);
     assert_eq!(too_many, refusal(Obstacle::TooMany { limit: 7 }));
 
-    let line = (0..50_000).fold("reconfigure".to_owned(), |line, number| line + &format!(" n{number}"));
+    let line =
+        (0..50_000).fold("reconfigure".to_owned(), |line, number| line + &format!(" n{number}"));
     let call = Call::parse(line.as_bytes()).expect("valid").expect("a command");
     assert_eq!(call.answer(node).to_string(), too_many.expect_err("refused").to_string());
 }

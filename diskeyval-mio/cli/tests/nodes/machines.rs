@@ -19,7 +19,11 @@ fn a_node_serves_and_ends_while_nobody_reads_its_log() {
     while log.write(&[0; 512]).is_ok() {}
     log.set_nonblocking(false).expect("a socket");
     let mut command = diskeyval();
-    command.args(["node", "--alone"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(OwnedFd::from(log));
+    command
+        .args(["node", "--alone"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(OwnedFd::from(log));
     let mut child = spawn(&mut command);
     child.stdin.as_mut().expect("piped").write_all(b"set k v\nquit\n").expect("it reads");
     let answer = lines(child.stdout.take().expect("piped")).recv_timeout(PATIENCE);
@@ -67,7 +71,12 @@ fn a_restarted_node_without_a_majority_serves_its_keys_but_calls_none_absent() {
             &dir,
             peers,
             nth,
-            &["--data", &dir.file(&nth.to_string()), "--redis", &format!("127.0.0.1:{}", redis[nth])],
+            &[
+                "--data",
+                &dir.file(&nth.to_string()),
+                "--redis",
+                &format!("127.0.0.1:{}", redis[nth]),
+            ],
         )
     };
     let mut nodes = [0, 1, 2].map(start);

@@ -1,4 +1,5 @@
-//! The manual explains every option, counter and error that a user can meet. All names come from the code.
+//! The manual explains every option, counter and error that a user can meet. All names come from
+//! the code.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,7 +16,8 @@ use crate::common::{run, text, until};
 #[test]
 fn every_option_of_the_configuration_is_in_a_table() {
     let options = |broken: Value| {
-        let refused = serde_json::from_value::<Config>(broken).expect_err("an unknown option").to_string();
+        let refused =
+            serde_json::from_value::<Config>(broken).expect_err("an unknown option").to_string();
         let (_, expected) = refused.split_once("expected ").unwrap_or_else(|| panic!("{refused}"));
         let names: Vec<_> = expected.split('`').skip(1).step_by(2).map(str::to_owned).collect();
         assert!(names.len() > 1, "{refused}");
@@ -32,7 +34,9 @@ fn every_option_of_the_configuration_is_in_a_table() {
         missing.extend(names.into_iter().filter(|name| !page.contains(&format!("\n| `{name}` |"))));
     }
     // The parts of these are explained in the row of the option.
-    for (option, inner) in [("peers", json!([unknown()])), ("tls", unknown()), ("tlsFiles", unknown())] {
+    for (option, inner) in
+        [("peers", json!([unknown()])), ("tls", unknown()), ("tlsFiles", unknown())]
+    {
         let names = options(json!({"nodeId": "a", option: inner}));
         missing.extend(names.into_iter().filter(|name| !has_word(&page, name)));
     }
@@ -44,9 +48,11 @@ fn every_option_has_a_name_in_rust_that_exists() {
     let engine = root().join("diskeyval-core/proto/src");
     let mut files = sources(&engine.join("config"));
     files.push(engine.join("config.rs"));
-    let code: String = files.iter().map(|file| fs::read_to_string(file).expect("a source")).collect();
+    let code: String =
+        files.iter().map(|file| fs::read_to_string(file).expect("a source")).collect();
     let pages = read("configuration.md") + &read("discovery.md");
-    let tables: Vec<&str> = pages.split("\n\n").filter(|part| part.contains(" | In Rust | ")).collect();
+    let tables: Vec<&str> =
+        pages.split("\n\n").filter(|part| part.contains(" | In Rust | ")).collect();
     assert_eq!(tables.len(), 4, "options, limits, queues and discovery");
     for row in tables.into_iter().flat_map(|table| rows(table).skip(1)) {
         let names: Vec<String> = quoted(row.split('|').nth(3).expect("a third column")).collect();
@@ -65,9 +71,11 @@ fn every_cargo_feature_of_the_adapters_is_in_the_table_and_no_other() {
     let listed: BTreeSet<String> =
         rows(section.expect("## Cargo features")).flat_map(|row| quoted(first_cell(row))).collect();
     for adapter in ["diskeyval-mio", "diskeyval-smol"] {
-        let manifest = fs::read_to_string(root().join(adapter).join("Cargo.toml")).expect("a manifest");
+        let manifest =
+            fs::read_to_string(root().join(adapter).join("Cargo.toml")).expect("a manifest");
         let lines = manifest.lines().skip_while(|line| *line != "[features]");
-        let features = lines.take_while(|line| !line.is_empty()).filter_map(|line| line.split_once(" = ["));
+        let features =
+            lines.take_while(|line| !line.is_empty()).filter_map(|line| line.split_once(" = ["));
         let features = features.map(|(name, _)| name.to_owned()).filter(|name| name != "default");
         assert_eq!(features.collect::<BTreeSet<_>>(), listed, "{adapter}");
     }
@@ -78,9 +86,12 @@ fn every_metric_is_in_the_table_and_no_other() {
     let metrics = serde_json::to_value(Metrics::default()).expect("counters");
     let exist: BTreeSet<String> = metrics.as_object().expect("an object").keys().cloned().collect();
     let page = read("metrics.md");
-    let section =
-        sections(&page).into_iter().find(|part| part.starts_with("## Metrics")).expect("## Metrics");
-    let explained: BTreeSet<String> = rows(section).flat_map(|row| quoted(first_cell(row))).collect();
+    let section = sections(&page)
+        .into_iter()
+        .find(|part| part.starts_with("## Metrics"))
+        .expect("## Metrics");
+    let explained: BTreeSet<String> =
+        rows(section).flat_map(|row| quoted(first_cell(row))).collect();
     assert_eq!(explained, exist, "the table of metrics in metrics.md, and the metrics of a node");
 }
 
@@ -96,7 +107,8 @@ fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
     };
     let used = names(&read("../deploy/alerts.yaml"));
     assert!(used.len() > 15 && used.is_subset(&names(&metrics)), "{:?}", &used - &names(&metrics));
-    let gauges = metrics.lines().filter(|line| line.starts_with("# TYPE") && !line.ends_with("counter"));
+    let gauges =
+        metrics.lines().filter(|line| line.starts_with("# TYPE") && !line.ends_with("counter"));
     for name in gauges.flat_map(names) {
         assert!(read("metrics.md").contains(&format!("`{name}`")), "{name}");
     }
@@ -105,8 +117,10 @@ fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
 #[test]
 fn every_alert_is_in_the_table_and_no_other() {
     let (rules, page) = (read("../deploy/alerts.yaml"), read("operations.md"));
-    let shipped: Vec<&str> = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
-    let section = sections(&page).into_iter().find(|part| part.starts_with("## Alerts")).expect("## Alerts");
+    let shipped: Vec<&str> =
+        rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
+    let section =
+        sections(&page).into_iter().find(|part| part.starts_with("## Alerts")).expect("## Alerts");
     assert_eq!(rows(section).flat_map(|row| quoted(first_cell(row))).collect::<Vec<_>>(), shipped);
 }
 
@@ -115,11 +129,14 @@ fn every_kind_of_problem_is_in_the_table_and_no_other() {
     let cluster = diskeyval_mio::Cluster::dev(1).expect("a cluster");
     let node = cluster.leader(std::time::Duration::from_secs(60)).expect("a leader");
     let metrics = diskeyval_mio::openmetrics(&node.status().expect("it runs"), &node.metrics());
-    let kinds =
-        metrics.lines().filter_map(|line| line.strip_prefix("diskeyval_problems{kind=\"")?.split('"').next());
+    let kinds = metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("diskeyval_problems{kind=\"")?.split('"').next());
     let page = read("operations.md");
-    let section =
-        sections(&page).into_iter().find(|part| part.starts_with("## Problems")).expect("## Problems");
+    let section = sections(&page)
+        .into_iter()
+        .find(|part| part.starts_with("## Problems"))
+        .expect("## Problems");
     assert_eq!(
         rows(section).flat_map(|row| quoted(first_cell(row))).collect::<Vec<_>>(),
         kinds.collect::<Vec<_>>()
@@ -155,11 +172,14 @@ fn messages_that_the_manual_explains_are_those_of_the_code() {
     let mut outdated = Vec::new();
     let mut seen = 0;
     for page in ["troubleshooting.md", "membership.md", "errors.md"].map(read) {
-        for message in rows(&page).flat_map(|row| quoted(first_cell(row))).filter(|it| it.contains(' ')) {
+        for message in
+            rows(&page).flat_map(|row| quoted(first_cell(row))).filter(|it| it.contains(' '))
+        {
             seen += 1;
             // Names of nodes, numbers and the like stand for others.
-            let is_example =
-                |word: &str| word.contains(|c: char| c.is_ascii_digit() || c == '…') || word == "WHY";
+            let is_example = |word: &str| {
+                word.contains(|c: char| c.is_ascii_digit() || c == '…') || word == "WHY"
+            };
             let words: Vec<&str> = message.split(' ').collect();
             let parts = words.split(|word| is_example(word)).map(|part| part.join(" "));
             if !parts.into_iter().all(|part| texts.contains(&part)) {
@@ -178,7 +198,9 @@ fn every_option_of_the_command_is_explained_where_its_subcommand_is() {
     let mut missing = Vec::new();
     for Subcommand { name, options } in subcommands() {
         let about: Vec<_> = parts.iter().filter(|part| has_word(part, &name)).collect();
-        for option in options.iter().filter(|option| !about.iter().any(|part| has_word(part, option))) {
+        for option in
+            options.iter().filter(|option| !about.iter().any(|part| has_word(part, option)))
+        {
             missing.push(format!("{name} {option}"));
         }
     }
@@ -200,7 +222,9 @@ fn commands_in_the_manual_have_options_that_exist() {
             !subcommand.name.is_empty()
                 && (given.to_owned() + " ").starts_with(&format!("{} ", subcommand.name))
         };
-        if let Some(subcommand) = subcommands.iter().filter(is_of).max_by_key(|found| found.name.len()) {
+        if let Some(subcommand) =
+            subcommands.iter().filter(is_of).max_by_key(|found| found.name.len())
+        {
             seen += 1;
             // A program that runs with a lock has options of its own.
             let options = given
@@ -208,10 +232,12 @@ fn commands_in_the_manual_have_options_that_exist() {
                 .take_while(|word| !word.starts_with("./") && *word != "--")
                 .filter(|word| word.starts_with("--"))
                 .map(|word| word.split_once('=').map_or(word, |(option, _)| option));
-            // All subcommands have the options of the first, and some commands for a node have options, too.
+            // All subcommands have the options of the first, and some commands for a node have
+            // options, too.
             let is_known = |option: &str| {
                 [subcommand, &subcommands[0]].iter().any(|one| one.options.contains(option))
-                    || subcommand.name == "ctl" && all_commands().any(|[form, ..]| has_word(form, option))
+                    || subcommand.name == "ctl"
+                        && all_commands().any(|[form, ..]| has_word(form, option))
             };
             let unknown = options.filter(|option| !is_known(option));
             wrong.extend(unknown.map(|option| format!("{option} in {line:?}")));
@@ -236,7 +262,8 @@ fn subcommands() -> Vec<Subcommand> {
         assert!(done.status.success(), "{path:?}: {}", text(&done.stderr));
         let help = text(&done.stdout);
         // `-h, --help`, or `--data <DIR>`. A description is indented further.
-        let options = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
+        let options =
+            help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
         let mut options: BTreeSet<String> = options
             .flat_map(|line| line.split([' ', '[']).find(|word| word.starts_with("--")))
             .map(str::to_owned)
@@ -245,12 +272,17 @@ fn subcommands() -> Vec<Subcommand> {
             options.retain(|option| !shared.options.contains(option));
         }
         found.push(Subcommand { name: path.join(" "), options });
-        for line in
-            help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty())
+        for line in help
+            .lines()
+            .skip_while(|line| *line != "Commands:")
+            .skip(1)
+            .take_while(|line| !line.is_empty())
         {
             // What a long description goes on with is indented further.
             let name = line.strip_prefix("  ").filter(|rest| !rest.starts_with(' '));
-            if let Some(name) = name.and_then(|rest| rest.split(' ').next()).filter(|name| *name != "help") {
+            if let Some(name) =
+                name.and_then(|rest| rest.split(' ').next()).filter(|name| *name != "help")
+            {
                 walk(&[path, &[name]].concat(), found);
             }
         }
@@ -266,7 +298,8 @@ fn subcommands() -> Vec<Subcommand> {
     found
 }
 
-/// Types and variants of all errors that an adapter returns or reports, from the sources of the core.
+/// Types and variants of all errors that an adapter returns or reports, from the sources of the
+/// core.
 fn errors() -> Vec<(String, String)> {
     let (types, host) =
         (root().join("diskeyval-core/proto/src/types"), root().join("diskeyval-core/host/src"));
@@ -293,9 +326,12 @@ fn errors() -> Vec<(String, String)> {
             }));
         }
     }
-    let known = |error: &str, variant: &str| found.contains(&(error.to_owned(), variant.to_owned()));
+    let known =
+        |error: &str, variant: &str| found.contains(&(error.to_owned(), variant.to_owned()));
     assert!(
-        known("Refusal", "NoQuorum") && known("StartError", "Bind") && known("DialError", "Refused"),
+        known("Refusal", "NoQuorum")
+            && known("StartError", "Bind")
+            && known("DialError", "Refused"),
         "{found:?}"
     );
     found
@@ -325,7 +361,8 @@ fn texts() -> String {
 
 /// Returns the files below a folder, without those of tests.
 fn sources(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let entries =
+        fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
     let files = entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
     files.filter(|path| !path.ends_with("tests.rs")).collect()
 }
@@ -342,7 +379,8 @@ fn read(page: &str) -> String {
 
 /// Returns the pages of both books.
 fn pages() -> Vec<String> {
-    let books = ["docs/src", "docs/internals"].map(|book| fs::read_dir(root().join(book)).expect(book));
+    let books =
+        ["docs/src", "docs/internals"].map(|book| fs::read_dir(root().join(book)).expect(book));
     let entries = books.into_iter().flatten().map(|entry| entry.expect("an entry").path());
     let pages = entries.filter(|path| path.extension().is_some_and(|ending| ending == "md"));
     pages.map(|path| fs::read_to_string(path).expect("a page")).collect()
@@ -372,15 +410,18 @@ fn quoted(text: &str) -> impl Iterator<Item = String> {
 /// Whether a text has this word, and not only as a part of a longer one.
 fn has_word(text: &str, word: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || c == '-';
-    text.match_indices(word)
-        .any(|(at, _)| !text[..at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part))
+    text.match_indices(word).any(|(at, _)| {
+        !text[..at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part)
+    })
 }
 
 #[test]
 fn words_and_sections_are_told_apart() {
     assert!(has_word("use `--data DIR`", "--data") && has_word("wal dump", "wal"));
     assert!(
-        !has_word("--data-dir", "--data") && !has_word("a ---data", "--data") && !has_word("walk", "wal")
+        !has_word("--data-dir", "--data")
+            && !has_word("a ---data", "--data")
+            && !has_word("walk", "wal")
     );
     assert_eq!(sections("a\n## b\nc\n## d"), ["a\n", "## b\nc\n", "## d"]);
     assert_eq!(first_cell("| `a` | `b` |"), "`a`");

@@ -19,13 +19,24 @@ fn resident_megabytes(node: &Node) -> usize {
 fn an_idle_node_returns_the_memory_of_deleted_keys() {
     let (dir, [port]) = (scratch(), ports());
     let mut command = diskeyval();
-    command.args(["node", "--alone", "--data", &dir.file("data"), "--redis", &format!("127.0.0.1:{port}")]);
-    let mut node = Node::of(command.args(["--compact-every", "1Mi", "--proposal-timeout-ms", "60s"]));
+    command.args([
+        "node",
+        "--alone",
+        "--data",
+        &dir.file("data"),
+        "--redis",
+        &format!("127.0.0.1:{port}"),
+    ]);
+    let mut node =
+        Node::of(command.args(["--compact-every", "1Mi", "--proposal-timeout-ms", "60s"]));
     node.set("small", "v");
     let mut redis = connect(port).expect("it listens");
     let mut ask = |request: String, wanted: &str| {
         let mut reply = vec![0; wanted.len()];
-        redis.write_all(request.as_bytes()).and_then(|()| redis.read_exact(&mut reply)).expect("a reply");
+        redis
+            .write_all(request.as_bytes())
+            .and_then(|()| redis.read_exact(&mut reply))
+            .expect("a reply");
         assert_eq!(text(&reply), wanted);
     };
 

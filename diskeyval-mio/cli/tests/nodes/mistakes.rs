@@ -22,7 +22,9 @@ fn arguments_reach_the_store_as_they_were_given() {
         assert!(dev.ask(caller, &["add", "--help"]).contains("add K BY"));
         assert_eq!(dev.ask(caller, &["count", ""]), "count 0\n");
     }
-    for command in [&["undo", "p/", "1"][..], &["history", "k"], &["usage"], &["clients"], &["shutdown"]] {
+    for command in
+        [&["undo", "p/", "1"][..], &["history", "k"], &["usage"], &["clients"], &["shutdown"]]
+    {
         let done = dev.command("client", command).output().expect("it runs");
         assert!(
             !done.status.success() && (text(&done.stdout) + &text(&done.stderr)).contains("ctl"),
@@ -33,9 +35,10 @@ fn arguments_reach_the_store_as_they_were_given() {
 
 #[test]
 fn every_help_fits_100_columns_and_needs_no_node() {
-    let of_commands = all_commands().map(|[form, ..]| vec!["ctl", form.split(' ').next().expect("a name")]);
-    let of_programs =
-        ["node", "ctl", "client", "dev", "demo", "restore", "secret", "certs"].map(|name| vec![name]);
+    let of_commands =
+        all_commands().map(|[form, ..]| vec!["ctl", form.split(' ').next().expect("a name")]);
+    let of_programs = ["node", "ctl", "client", "dev", "demo", "restore", "secret", "certs"]
+        .map(|name| vec![name]);
     for words in of_commands.chain(of_programs).chain([vec![]]) {
         let done = run(words.iter().chain(&["--help"]));
         let help = text(&done.stdout);
@@ -50,7 +53,11 @@ fn every_help_fits_100_columns_and_needs_no_node() {
 #[test]
 fn a_node_names_a_mistyped_variable_and_says_that_it_keeps_no_data() {
     let node = Node::of(diskeyval().args(["node", "--alone"]).env("DISKEYVAL_DATADIR", "data"));
-    assert!(node.error_with("DISKEYVAL_DATADIR").replace("DISKEYVAL_DATADIR", "").contains("DISKEYVAL_DATA"));
+    assert!(
+        node.error_with("DISKEYVAL_DATADIR")
+            .replace("DISKEYVAL_DATADIR", "")
+            .contains("DISKEYVAL_DATA")
+    );
     node.error_with("memory only");
 }
 
@@ -87,7 +94,11 @@ fn a_redirected_secret_is_private_unless_it_joins_others() {
         let done = shell.current_dir(dir.path()).output().expect("it runs");
         assert!(done.status.success() && done.stderr.is_empty(), "{script}: {done:?}");
         let file = dir.file("file");
-        assert_eq!(fs::metadata(&file).expect("a file").permissions().mode() & 0o777, mode, "{script}");
+        assert_eq!(
+            fs::metadata(&file).expect("a file").permissions().mode() & 0o777,
+            mode,
+            "{script}"
+        );
         assert_eq!(fs::read_to_string(&file).expect("a file").lines().count(), lines, "{script}");
     }
 }
@@ -96,7 +107,8 @@ fn a_redirected_secret_is_private_unless_it_joins_others() {
 fn watchers_leave_room_for_the_operator() {
     let dev = Dev::start(&[]);
     // Each has 60 s for a line, so the writes go on until all have begun to watch.
-    let watchers: Vec<Node> = (0..40).map(|_| Node::of(&mut dev.command("ctl", &["watch", "k"]))).collect();
+    let watchers: Vec<Node> =
+        (0..40).map(|_| Node::of(&mut dev.command("ctl", &["watch", "k"]))).collect();
     let seen = std::thread::spawn(move || {
         (watchers.iter().all(|watcher| watcher.answer().contains("\"k\"")), watchers)
     });
@@ -110,10 +122,15 @@ fn watchers_leave_room_for_the_operator() {
 fn output_that_cannot_be_written_is_a_failure() {
     let dev = Dev::start(&[]);
     dev.ask("ctl", &["set", "k", "v"]);
-    for args in [&["export", ""][..], &["keys", ""], &["get", "--raw", "k"], &["state"], &["backup", "-"]] {
+    for args in
+        [&["export", ""][..], &["keys", ""], &["get", "--raw", "k"], &["state"], &["backup", "-"]]
+    {
         let full = fs::File::options().write(true).open("/dev/full").expect("a device");
         let done = dev.command("ctl", args).stdout(full).output().expect("it runs");
-        assert!(!done.status.success() && text(&done.stderr).contains("space"), "{args:?}: {done:?}");
+        assert!(
+            !done.status.success() && text(&done.stderr).contains("space"),
+            "{args:?}: {done:?}"
+        );
     }
 }
 
@@ -148,8 +165,14 @@ fn a_batch_succeeds_only_if_it_is_applied() {
     use crate::common::{Node, Scratch, diskeyval, run};
 
     let dir = Scratch::new();
-    let mut node =
-        Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    let mut node = Node::of(diskeyval().args([
+        "node",
+        "--alone",
+        "--proposal-timeout-ms",
+        "60s",
+        "--data",
+        dir.path(),
+    ]));
     node.set("text", "x");
     node.set("largest", &i64::MAX.to_string());
     for (batch, code) in [
@@ -168,7 +191,8 @@ fn a_batch_succeeds_only_if_it_is_applied() {
     let mingled = run(&["ctl", "--data", dir.path(), "batch", r#"[{"append":"u/10","value":""}]"#]);
     let said = [&mingled.stdout[..], &mingled.stderr].concat();
     assert!(
-        mingled.status.code() == Some(1) && String::from_utf8_lossy(&said).contains("of another feed"),
+        mingled.status.code() == Some(1)
+            && String::from_utf8_lossy(&said).contains("of another feed"),
         "{mingled:?}"
     );
 }

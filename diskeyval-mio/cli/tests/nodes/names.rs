@@ -18,7 +18,8 @@ fn with_hosts(lines: &str, body: impl FnOnce()) {
     with_network(lines, &[], body);
 }
 
-/// The same. With `addresses`, the process has a network of its own, which has only these and loopback.
+/// The same. With `addresses`, the process has a network of its own, which has only these and
+/// loopback.
 fn with_network(lines: &str, addresses: &[&str], body: impl FnOnce()) {
     if env::var_os(INSIDE).is_some() {
         return body();
@@ -27,9 +28,10 @@ fn with_network(lines: &str, addresses: &[&str], body: impl FnOnce()) {
     fs::write(dir.file("hosts"), lines).expect("a file");
     let inside = || {
         let mut unshare = Command::new("unshare");
-        let add = |address: &&str| format!("ip link set lo up && ip address add {address} dev lo && ");
-        let script =
-            String::from_iter(addresses.iter().map(add)) + r#"mount --bind "$0" /etc/hosts && exec "$@""#;
+        let add =
+            |address: &&str| format!("ip link set lo up && ip address add {address} dev lo && ");
+        let script = String::from_iter(addresses.iter().map(add))
+            + r#"mount --bind "$0" /etc/hosts && exec "$@""#;
         unshare.args([
             if addresses.is_empty() { "-rm" } else { "-rmn" },
             "sh",
@@ -47,7 +49,12 @@ fn with_network(lines: &str, addresses: &[&str], body: impl FnOnce()) {
         .arg(env::current_exe().expect("this program"))
         .args(["--exact", thread::current().name().expect("the test")]);
     let done = again.env(INSIDE, "1").env("RESOLV_MULTI", "on").output().expect("it runs");
-    assert!(text(&done.stdout).contains("1 passed"), "{}{}", text(&done.stdout), text(&done.stderr));
+    assert!(
+        text(&done.stdout).contains("1 passed"),
+        "{}{}",
+        text(&done.stdout),
+        text(&done.stderr)
+    );
 }
 
 #[test]
@@ -61,8 +68,9 @@ fn clients_of_both_adapters_find_the_one_address_of_fifty_that_serves() {
             .collect();
         let config = Config::new("n1").expect("a name").listen("127.0.7.50", port).secret(&secret);
         let _node = Node::start(config.allow("app".parse().expect("a name"))).expect("it starts");
-        let config =
-            ClientConfig::new("app").and_then(|config| config.node("replicas.test", port)).expect("valid");
+        let config = ClientConfig::new("app")
+            .and_then(|config| config.node("replicas.test", port))
+            .expect("valid");
         let config = config.secret(&secret).timeout(PATIENCE);
         let other = block_on(diskeyval_smol::Client::connect(config.clone())).expect("it starts");
         Client::connect(config).expect("it starts").set("k", "v").expect("a node serves");
@@ -102,8 +110,12 @@ fn a_silent_address_of_a_family_with_a_route_blocks_and_the_named_remedy_works()
     let lines = "10.9.0.1 both.test\nfd00:9::1 both.test\nfd00:9::2 both.test\n";
     with_network(lines, &["10.9.0.1", "fd00:9::1"], || {
         let blocked = replicas_on("::");
-        until("the remedy is named", || format!("{:?}", blocked[0].status()).contains("`--listen 0.0.0.0:"));
+        until("the remedy is named", || {
+            format!("{:?}", blocked[0].status()).contains("`--listen 0.0.0.0:")
+        });
         drop(blocked);
-        replicas_on("0.0.0.0").iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
+        replicas_on("0.0.0.0")
+            .iter()
+            .for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
     });
 }

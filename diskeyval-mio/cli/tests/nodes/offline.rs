@@ -27,8 +27,16 @@ fn printed(done: Output) -> String {
 fn start(dir: &Scratch) -> (Node, TcpStream) {
     let [port] = ports();
     let mut command = diskeyval();
-    command.args(["node", "--alone", "--data", &dir.file("data"), "--redis", &format!("127.0.0.1:{port}")]);
-    let mut node = Node::of(command.args(["--compact-every", "1Mi", "--proposal-timeout-ms", "60s"]));
+    command.args([
+        "node",
+        "--alone",
+        "--data",
+        &dir.file("data"),
+        "--redis",
+        &format!("127.0.0.1:{port}"),
+    ]);
+    let mut node =
+        Node::of(command.args(["--compact-every", "1Mi", "--proposal-timeout-ms", "60s"]));
     node.set("small", "v");
     (node, connect(port).expect("it listens"))
 }
@@ -39,7 +47,10 @@ fn fill(mut redis: &TcpStream, megabytes: usize) {
     let set = |key| format!("*3\r\n$3\r\nSET\r\n$6\r\nk/{key:04}\r\n$20000\r\n{value}\r\n");
     for first in (0..50 * megabytes).step_by(50) {
         let requests: String = (first..first + 50).map(set).collect();
-        redis.write_all(requests.as_bytes()).and_then(|()| redis.read_exact(&mut replies)).expect("replies");
+        redis
+            .write_all(requests.as_bytes())
+            .and_then(|()| redis.read_exact(&mut replies))
+            .expect("replies");
         assert_eq!(text(&replies), "+OK\r\n".repeat(50));
     }
 }
@@ -63,11 +74,19 @@ fn a_directory_and_a_backup_are_read_in_less_memory_than_their_data() {
     let output = |args: &[&str]| printed(capped(args).output().expect("it runs"));
     assert!(output(&["wal", "verify", &data]).ends_with("sound: a node goes on from this\n"));
     let dump = output(&["wal", "dump", &data]);
-    assert!(dump.contains("  1801 keys, up to ") && dump.matches(": write ").count() >= 32, "{dump}");
-    assert_eq!(output(&["backup", "export", &backup, "small"]), "{\"key\":\"small\",\"value\":\"v\"}\n");
+    assert!(
+        dump.contains("  1801 keys, up to ") && dump.matches(": write ").count() >= 32,
+        "{dump}"
+    );
+    assert_eq!(
+        output(&["backup", "export", &backup, "small"]),
+        "{\"key\":\"small\",\"value\":\"v\"}\n"
+    );
     let all = output(&["backup", "export", &backup, "k/"]);
     assert_eq!(all.len(), 1800 * (20_000 + r#"{"key":"k/0000","value":""} "#.len()));
-    let piped = capped(&["backup", "export", "-", "k/"]).stdin(File::open(&backup).expect("a file")).output();
+    let piped = capped(&["backup", "export", "-", "k/"])
+        .stdin(File::open(&backup).expect("a file"))
+        .output();
     assert!(printed(piped.expect("it runs")) == all);
 }
 
@@ -80,14 +99,19 @@ fn no_line_of_a_backup_leaves_before_its_checksum_has_matched() {
     let (all, mut bytes) =
         (printed(run(&["backup", "export", &backup, ""])), fs::read(&backup).expect("a file"));
     let piped = |bytes: &[u8], temporary: &str| {
-        run_with_input(diskeyval().args(["backup", "export", "-", ""]).env("TMPDIR", temporary), bytes)
+        run_with_input(
+            diskeyval().args(["backup", "export", "-", ""]).env("TMPDIR", temporary),
+            bytes,
+        )
     };
     assert!(printed(piped(&bytes, &dir.file("none"))) == all, "it needs no temporary directory");
 
     *bytes.last_mut().expect("a checksum") ^= 1;
     fs::write(&backup, &bytes).expect("a file");
     let cut = &bytes[..bytes.len() - 1];
-    for done in [run(&["backup", "export", &backup, ""]), piped(&bytes, dir.path()), piped(cut, dir.path())] {
+    for done in
+        [run(&["backup", "export", &backup, ""]), piped(&bytes, dir.path()), piped(cut, dir.path())]
+    {
         assert_eq!((done.status.code(), done.stdout.len()), (Some(1), 0), "{}", text(&done.stderr));
     }
 }
@@ -106,6 +130,9 @@ fn an_endless_file_is_refused_by_its_first_bytes() {
         (&["wal", "verify", dir.path()], 2, "no regular file"),
     ] {
         let done = capped(args).output().expect("it runs");
-        assert!(done.status.code() == Some(code) && text(&done.stderr).contains(why), "{args:?}: {done:?}");
+        assert!(
+            done.status.code() == Some(code) && text(&done.stderr).contains(why),
+            "{args:?}: {done:?}"
+        );
     }
 }

@@ -45,8 +45,9 @@ fn dev_cleans_up_or_keeps_its_data() {
 fn any_bytes_go_in_from_a_file_and_come_out_raw() {
     let dev = Dev::start(&[]);
     let largest: Vec<u8> = (0..=255).cycle().take(1 << 20).collect();
-    for (caller, value) in
-        CALLERS.into_iter().flat_map(|caller| [&largest[..], b"", b"a\\x41\r\n"].map(|value| (caller, value)))
+    for (caller, value) in CALLERS
+        .into_iter()
+        .flat_map(|caller| [&largest[..], b"", b"a\\x41\r\n"].map(|value| (caller, value)))
     {
         assert!(with_input(&dev, caller, &["setfile", "a \"key\"", "-"], value).status.success());
         let read = dev.command(caller, &["get", "--raw", "a \"key\""]).output().expect("it runs");
@@ -72,7 +73,8 @@ fn prefixes_of_many_pages_are_listed_exported_imported_and_deleted() {
     dev.ask("ctl", &["set", "q", "stays"]);
     for caller in CALLERS {
         assert!(
-            text(&with_input(&dev, caller, &["import", "-"], lines.as_bytes()).stdout).ends_with(" 5000\n")
+            text(&with_input(&dev, caller, &["import", "-"], lines.as_bytes()).stdout)
+                .ends_with(" 5000\n")
         );
         assert!(dev.ask(caller, &["keys", "p/"]).lines().eq((0..5000).map(key)), "{caller}");
         assert!(dev.ask("ctl", &["export", "p/"]) == lines, "{caller}");
@@ -111,11 +113,17 @@ fn an_export_keeps_ttls_and_leaves_out_locks() {
     );
     assert_eq!(dev.ask("ctl", &["count", "session"]), "count 0\n");
     // As PowerShell saves it.
-    let utf16: Vec<u8> =
-        format!("\u{feff}# saved\r\n{exported}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = format!("\u{feff}# saved\r\n{exported}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     assert!(with_input(&dev, "ctl", &["import", "-"], &utf16).status.success());
-    let ttl: f64 =
-        dev.ask("ctl", &["ttl", "session"]).trim_start_matches("ttl ").trim().parse().expect("a TTL");
+    let ttl: f64 = dev
+        .ask("ctl", &["ttl", "session"])
+        .trim_start_matches("ttl ")
+        .trim()
+        .parse()
+        .expect("a TTL");
     assert!((1.0..=600.1).contains(&ttl), "{ttl}");
 }
 
@@ -129,14 +137,20 @@ fn a_forced_unlock_tells_the_holder_and_passes_the_lock_on() {
         let mut stuck = begin(holder, &["sh", "-c", "echo $DISKEYVAL_LOCK_TOKEN; exec sleep 600"]);
         let token = stuck.answer();
         let mut next = begin("ctl", &["true"]);
-        until("the next process waits", || json(&dev, breaker, "locks")[0]["waiters"][0]["name"] == "n1");
+        until("the next process waits", || {
+            json(&dev, breaker, "locks")[0]["waiters"][0]["name"] == "n1"
+        });
         let queue = &json(&dev, breaker, "locks")[0];
-        assert_eq!((&queue["lock"], queue["holder"]["token"].to_string()), (&"a job".into(), token.clone()));
+        assert_eq!(
+            (&queue["lock"], queue["holder"]["token"].to_string()),
+            (&"a job".into(), token.clone())
+        );
         assert!(queue["holder"]["ageSeconds"].is_u64(), "{queue}");
 
         dev.fails(breaker, &["unlock", "--force", "a job", "1"], 1, "the token 1 does not hold");
         assert!(
-            dev.ask(breaker, &["unlock", "--force", "a job", &token]).starts_with(&format!("ok {token} "))
+            dev.ask(breaker, &["unlock", "--force", "a job", &token])
+                .starts_with(&format!("ok {token} "))
         );
         assert_eq!((stuck.ended().code(), next.ended().code()), (Some(123), Some(0)));
         dev.fails(breaker, &["unlock", "--force", "a job"], 1, "nobody holds the lock");
@@ -146,13 +160,16 @@ fn a_forced_unlock_tells_the_holder_and_passes_the_lock_on() {
 #[test]
 fn health_and_status_follow_the_members() {
     let dev = Dev::start(&[]);
-    let at = |node: &str, command: &str| dev.ctl(&["--data", &format!("{}/{node}", dev.dir), command]);
-    for status in
-        [json(&dev, "client", "status"), serde_json::from_slice(&at("n2", "status").stdout).expect("JSON")]
-    {
+    let at =
+        |node: &str, command: &str| dev.ctl(&["--data", &format!("{}/{node}", dev.dir), command]);
+    for status in [
+        json(&dev, "client", "status"),
+        serde_json::from_slice(&at("n2", "status").stdout).expect("JSON"),
+    ] {
         let members = status["members"].as_array().expect("members");
         assert!(
-            members.len() == 3 && members.iter().all(|member| member["version"] == env!("CARGO_PKG_VERSION")),
+            members.len() == 3
+                && members.iter().all(|member| member["version"] == env!("CARGO_PKG_VERSION")),
             "{status}"
         );
     }
@@ -201,9 +218,15 @@ fn typing_mistakes_change_nothing() {
     dev.ask("ctl", &["add", "--no-address", "n4"]);
     let done = with_input(&dev, "client", &[], b"# first\nget visits\n\nget\nget nothing\n");
     assert_eq!((done.status.code(), text(&done.stdout).lines().count()), (Some(2), 3));
-    assert!(text(&done.stderr).starts_with("error: line 4: ") && text(&done.stderr).lines().count() == 1);
-    let from_variable =
-        dev.command("ctl", &["status"]).env("DISKEYVAL_TIMEOUT_MS", "soon").output().expect("it runs");
+    assert!(
+        text(&done.stderr).starts_with("error: line 4: ")
+            && text(&done.stderr).lines().count() == 1
+    );
+    let from_variable = dev
+        .command("ctl", &["status"])
+        .env("DISKEYVAL_TIMEOUT_MS", "soon")
+        .output()
+        .expect("it runs");
     assert!(text(&from_variable.stderr).contains("--timeout-ms comes from DISKEYVAL_TIMEOUT_MS"));
 }
 
@@ -223,8 +246,9 @@ fn changes_at_a_client_reports_the_updates_or_fails() {
     dev.process.signal(Signal::STOP);
     until("the nodes are frozen", || !dev.ctl(&["--timeout-ms", "200", "leader"]).status.success());
     for seconds in ["0", "1"] {
-        let done =
-            dev.command("client", &["--timeout-ms", "200", "changes", "k", position, seconds]).output();
+        let done = dev
+            .command("client", &["--timeout-ms", "200", "changes", "k", position, seconds])
+            .output();
         assert!(done.is_ok_and(|done| !done.status.success() && !text(&done.stdout).contains("updates")));
     }
 }
@@ -233,7 +257,8 @@ fn changes_at_a_client_reports_the_updates_or_fails() {
 fn ctl_waits_for_a_slow_command_and_gives_up_on_a_frozen_node() {
     let dev = Dev::start(&[]);
     assert!(
-        dev.ask("ctl", &["--timeout-ms", "3000", "changes", "quiet", "now", "5"]).contains("\"updates\":[]")
+        dev.ask("ctl", &["--timeout-ms", "3000", "changes", "quiet", "now", "5"])
+            .contains("\"updates\":[]")
     );
     dev.process.signal(Signal::STOP);
     until("the node is frozen", || !dev.ctl(&["--timeout-ms", "200", "leader"]).status.success());
@@ -250,14 +275,17 @@ fn a_piped_backup_restores_a_named_cluster_into_a_new_volume() {
     dev.ask("ctl", &["set", "a", "b"]);
     let backup = dev.ctl(&["backup", "-"]);
     assert!(backup.status.success() && text(&backup.stderr).starts_with("ok "));
-    let cut = with_input(&dev, "backup", &["verify", "-"], &backup.stdout[..backup.stdout.len() - 1]);
+    let cut =
+        with_input(&dev, "backup", &["verify", "-"], &backup.stdout[..backup.stdout.len() - 1]);
     assert_eq!(cut.status.code(), Some(1));
 
     fs::create_dir_all(dev.scratch.file("volume/lost+found")).expect("a directory");
     let options = ["--from", "-", "--data=~/volume", "--id", "n1", "--cluster", "prod"];
     assert!(with_input(&dev, "restore", &options, &backup.stdout).status.success());
-    let mut command = dev.command("node", &["--id", "n1", "--data", "volume", "--log-format", "json"]);
-    let mut node = Node::of(command.env("DISKEYVAL_LISTEN", "127.0.0.1:0").env("DISKEYVAL_CLUSTER", "prod"));
+    let mut command =
+        dev.command("node", &["--id", "n1", "--data", "volume", "--log-format", "json"]);
+    let mut node =
+        Node::of(command.env("DISKEYVAL_LISTEN", "127.0.0.1:0").env("DISKEYVAL_CLUSTER", "prod"));
     let logged: Value = serde_json::from_str(&node.error_with("there is a leader")).expect("JSON");
     assert_eq!((&logged["level"], &logged["leader"]), (&"INFO".into(), &"n1".into()));
     until("it serves", || node.ask("get a") == "value b");
@@ -274,7 +302,9 @@ fn the_timeline_tells_a_stop_from_a_crash() {
         text(&run([&["timeline", "--html", &dir.file("t.html")], files].concat().iter()).stdout)
     };
     let record = |nodes: &mut [Node; 3], round: &str| {
-        until("all is well", || nodes.iter_mut().all(|node| node.ask("health").starts_with("healthy: ")));
+        until("all is well", || {
+            nodes.iter_mut().all(|node| node.ask("health").starts_with("healthy: "))
+        });
         let files = [0, 1, 2].map(|which| format!("{}-{round}.flight", data(which)));
         for (which, file) in files.iter().enumerate() {
             assert!(run(&["ctl", "--data", &data(which), "record", file]).status.success());
@@ -284,7 +314,8 @@ fn the_timeline_tells_a_stop_from_a_crash() {
     record(&mut nodes, "before");
     assert_eq!(nodes[2].ends_on(Signal::TERM), Some(0));
     nodes[2] = begin(2);
-    let (stop, [one, two, three]) = (format!("{}/n3-stop.flight", data(2)), record(&mut nodes, "stopped"));
+    let (stop, [one, two, three]) =
+        (format!("{}/n3-stop.flight", data(2)), record(&mut nodes, "stopped"));
     for files in [&[&*one, &two, &three, &stop][..], &[&one, &two, &three], &[&one, &two]] {
         let shown = timeline(files);
         let stops = shown.lines().filter(|line| line.ends_with("  n3 was stopped")).count();
@@ -294,7 +325,10 @@ fn the_timeline_tells_a_stop_from_a_crash() {
     nodes[2] = begin(2);
     let [one, two, three] = record(&mut nodes, "killed");
     let shown = timeline(&[&one, &two, &three, &stop]);
-    assert!(shown.contains("n3 was stopped") && shown.contains("n3 was killed or crashed"), "{shown}");
+    assert!(
+        shown.contains("n3 was stopped") && shown.contains("n3 was killed or crashed"),
+        "{shown}"
+    );
     let page = fs::read_to_string(dir.file("t.html")).expect("the page");
     assert!(
         [" data-open=", ">stopped, ", ">killed or crashed, ", ">no recording<"]
@@ -313,7 +347,8 @@ fn a_terminal_gets_tables_and_progress() {
         let (ours, theirs) = terminal();
         let mut screen = Screen::of(&ours);
         let mut command = dev.command("ctl", args);
-        let _process = spawn(command.stdout(theirs.try_clone().expect("a terminal")).stderr(theirs));
+        let _process =
+            spawn(command.stdout(theirs.try_clone().expect("a terminal")).stderr(theirs));
         screen.wait_for(shown);
     };
     at_terminal(&["status"], "NODE  ROLE");
@@ -329,6 +364,9 @@ fn a_terminal_gets_tables_and_progress() {
 fn completions_have_subcommands_options_and_commands() {
     for shell in ["bash", "zsh"] {
         let script = text(&run(&["completion", shell]).stdout);
-        assert!(["timeline", "--secret-file", "setfile"].iter().all(|word| script.contains(word)), "{shell}");
+        assert!(
+            ["timeline", "--secret-file", "setfile"].iter().all(|word| script.contains(word)),
+            "{shell}"
+        );
     }
 }

@@ -58,8 +58,9 @@ fn a_loop_without_a_poll_waits_by_the_driver_itself() {
 #[test]
 fn local_reads_need_no_turn_and_lease_reads_need_none_until_the_lease_ends() {
     let (node, mut driver) = node(&Authority::new("test").expect("a CA"), None);
-    let at_once =
-        |read| node.submit_get("k", read).try_take().map(|found| found.map(|found| found.is_some()));
+    let at_once = |read| {
+        node.submit_get("k", read).try_take().map(|found| found.map(|found| found.is_some()))
+    };
     let mut write = set(&node);
     assert_eq!(at_once(Read::Local), None, "the driver answers the first read");
     while write.try_take().is_none() {
@@ -101,7 +102,8 @@ fn a_fault_of_the_directory_is_reported_to_the_caller() {
         let mut config = Config::new(name).expect("a good name").listen("127.0.0.1", 0);
         let issued = authority.issue_node(&config.node_id).expect("a certificate");
         config = config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
-        Node::with_driver(config.bootstrap().persist(&scratch.to_string_lossy())).expect("it starts")
+        Node::with_driver(config.bootstrap().persist(&scratch.to_string_lossy()))
+            .expect("it starts")
     };
     let drive = |mut driver: Driver| {
         thread::spawn(move || while driver.turn_within(Duration::from_secs(300)).is_continue() {})

@@ -34,7 +34,8 @@ impl Full {
     fn pause(&self, command: &[&str]) -> Paused {
         let mut ctl = diskeyval();
         ctl.args(["ctl", "--data", self.dir.path(), "--timeout-ms", "60s"]).args(command);
-        let (mut process, mut first) = (spawn(ctl.stdout(Stdio::piped()).stderr(Stdio::piped())), [0]);
+        let (mut process, mut first) =
+            (spawn(ctl.stdout(Stdio::piped()).stderr(Stdio::piped())), [0]);
         process.stdout.as_mut().expect("piped").read_exact(&mut first).expect("it begins");
         Paused(process, first[0])
     }

@@ -18,7 +18,9 @@ fn a_faultless_start_and_rollout_log_no_warning() {
         settle(&mut nodes);
     }
     log.extend(nodes.iter().flat_map(Node::errors_so_far));
-    for decision in ["this node bootstraps a cluster", "this node replaces the voter", "this node admits"] {
+    for decision in
+        ["this node bootstraps a cluster", "this node replaces the voter", "this node admits"]
+    {
         assert!(log.iter().any(|line| line.contains(decision)), "{decision}: {log:#?}");
     }
     log.retain(|line| line.contains("WARN") || line.contains("ERROR"));
@@ -33,7 +35,10 @@ fn a_full_quota_is_logged_when_it_begins_and_when_it_ends() {
     let refused = (0..1000).find(|key| node.ask(format!("set k{key} v")).contains("out of memory"));
     assert!(refused.is_some());
     let began = node.error_with("quota_full");
-    assert!(began.contains("WARN") && began.contains("a problem has begun: the keys take "), "{began}");
+    assert!(
+        began.contains("WARN") && began.contains("a problem has begun: the keys take "),
+        "{began}"
+    );
     assert_eq!(node.json("status")["problems"][0]["kind"], "quota_full");
     assert!(node.ask("health").starts_with("degraded: the keys take "));
 
@@ -47,9 +52,12 @@ fn a_remote_client_sees_that_voters_are_missing() {
     let (dir, ports) = (scratch(), ports::<3>());
     let mut nodes = ports.map(|port| replica(&dir, &ports, port, &["--allow-client", "app"]));
     let (address, secret) = (format!("127.0.0.1:{}", ports[0]), dir.file("secret"));
-    let health =
-        || run(&["client", "--connect", &address, "--secret-file", &secret, "--name", "app", "health"]);
-    until("all is well", || nodes.iter_mut().all(|node| node.ask("health").contains("tolerates 1 failure")));
+    let health = || {
+        run(&["client", "--connect", &address, "--secret-file", &secret, "--name", "app", "health"])
+    };
+    until("all is well", || {
+        nodes.iter_mut().all(|node| node.ask("health").contains("tolerates 1 failure"))
+    });
     // A replica without a directory leaves.
     assert_eq!(nodes[2].ends_on(Signal::TERM), Some(0));
     until("the client is told", || {

@@ -44,8 +44,8 @@ impl Cluster {
         let config = ClientConfig::new("web")
             .and_then(|config| config.node("127.0.0.1", self.ports[which]))
             .expect("a name");
-        let client =
-            Client::connect(config.tls_files(&cert, &key, &ca).timeout(PATIENCE)).expect("it starts");
+        let client = Client::connect(config.tls_files(&cert, &key, &ca).timeout(PATIENCE))
+            .expect("it starts");
         client.wait_serving(PATIENCE).expect("it is served");
         client
     }
@@ -63,13 +63,20 @@ impl Cluster {
     }
 }
 
-/// Tries for a seat: every fourth caller by a batch, the others by a transaction. `counted` is called between
-/// count and commit.
-fn take_seat(client: &Client, prefix: &str, caller: usize, counted: impl Fn()) -> Result<bool, Error> {
+/// Tries for a seat: every fourth caller by a batch, the others by a transaction. `counted` is
+/// called between count and commit.
+fn take_seat(
+    client: &Client,
+    prefix: &str,
+    caller: usize,
+    counted: impl Fn(),
+) -> Result<bool, Error> {
     let seats = KeyRange::prefix(prefix);
     let seat = format!("{prefix}{caller}");
     if caller.is_multiple_of(4) {
-        return Ok(client.batch([Op::check_count(seats, 0..=SEATS - 1), Op::set(seat, "")])?.applied);
+        return Ok(client
+            .batch([Op::check_count(seats, 0..=SEATS - 1), Op::set(seat, "")])?
+            .applied);
     }
     client.transaction(|tx| {
         let is_free = tx.count(seats.clone())? < SEATS;
@@ -99,10 +106,12 @@ fn many_callers_get_ten_seats_even_if_the_leader_is_killed() {
             take_seat(&clients[caller % 3], prefix, caller, kill)
         };
         let results: Vec<Result<bool, Error>> = thread::scope(|scope| {
-            let threads: Vec<_> = (0..CALLERS).map(|caller| scope.spawn(move || call(caller))).collect();
+            let threads: Vec<_> =
+                (0..CALLERS).map(|caller| scope.spawn(move || call(caller))).collect();
             threads.into_iter().map(|thread| thread.join().expect("no panic")).collect()
         });
-        let stored = clients[0].scan(KeyRange::prefix(prefix), Read::Linearizable).expect("a page").pairs;
+        let stored =
+            clients[0].scan(KeyRange::prefix(prefix), Read::Linearizable).expect("a page").pairs;
         assert_eq!(stored.len() as u64, SEATS);
         for (caller, result) in results.iter().enumerate() {
             let has_seat = stored.iter().any(|(key, _)| *key == format!("{prefix}{caller}"));
@@ -123,7 +132,8 @@ impl Cursor {
     /// Reads the next few keys. Returns `false` at the end of the feed.
     fn advance(&mut self, client: &Client, read: Read) -> bool {
         let last = self.0.last().map(|(key, _)| key.clone()).unwrap_or_default();
-        let Ok(page) = client.scan(Scan::from(KeyRange::feed("feed/").after(last)).limit(7), read) else {
+        let Ok(page) = client.scan(Scan::from(KeyRange::feed("feed/").after(last)).limit(7), read)
+        else {
             return true;
         };
         self.0.extend(page.pairs.into_iter().map(|(key, found)| (key, found.value)));
@@ -174,10 +184,14 @@ fn a_cursor_reads_each_append_once_through_failovers_and_a_restore() {
     // The cursor has not reached the end of the backup.
     acknowledged.push(append(&clients[0]).expect("an append"));
     let [backup, restored] = ["backup.dkv", "restored"].map(|name| cluster.dir.file(name));
-    until("a backup is made", || cluster.nodes[0].ask(format!("backup {backup}")).starts_with("ok "));
+    until("a backup is made", || {
+        cluster.nodes[0].ask(format!("backup {backup}")).starts_with("ok ")
+    });
     drop(clients);
     cluster.nodes.clear();
-    assert!(run(&["restore", "--from", &backup, "--data", &restored, "--id", "n1"]).status.success());
+    assert!(
+        run(&["restore", "--from", &backup, "--data", &restored, "--id", "n1"]).status.success()
+    );
     let _node = Node::start(
         &cluster.dir,
         "n1",
@@ -188,7 +202,9 @@ fn a_cursor_reads_each_append_once_through_failovers_and_a_restore() {
     let client = cluster.client(0);
     let last = append(&client).expect("an append");
     acknowledged.push(last.clone());
-    until("the cursor is at the end", || !(0..100).all(|_| cursor.advance(&client, Read::Linearizable)));
+    until("the cursor is at the end", || {
+        !(0..100).all(|_| cursor.advance(&client, Read::Linearizable))
+    });
 
     let Cursor(read) = cursor;
     assert!(read.is_sorted() && read.last() == Some(&last));

@@ -27,7 +27,8 @@ const IS_THE_PROGRAM: &str = "IS_THE_PROGRAM_OF_THE_README";
 
 type Variables = BTreeMap<String, String>;
 
-/// Returns the variables of the README's line with this command. In the process of the program, runs that and does not return.
+/// Returns the variables of the README's line with this command. In the process of the program,
+/// runs that and does not return.
 fn variables_before(command: &str) -> Variables {
     if env::var_os(IS_THE_PROGRAM).is_some() {
         // A write above the limit for the size of files then fails, and does not kill the process.
@@ -36,12 +37,17 @@ fn variables_before(command: &str) -> Variables {
         program::run();
         process::exit(0);
     }
-    let readme =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../README.md")).expect("readable");
+    let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../README.md"))
+        .expect("readable");
     let block = format!("```rust,no_run\n{}```", include_str!("readme/program.rs"));
-    assert!(readme.contains(&block), "the README has another program than tests/nodes/readme/program.rs");
-    let line =
-        readme.lines().find(|line| line.starts_with("DISKEYVAL_") && line.contains(command)).expect(command);
+    assert!(
+        readme.contains(&block),
+        "the README has another program than tests/nodes/readme/program.rs"
+    );
+    let line = readme
+        .lines()
+        .find(|line| line.starts_with("DISKEYVAL_") && line.contains(command))
+        .expect(command);
     line.split(' ')
         .map_while(|word| word.split_once('='))
         .map(|(name, value)| (name.into(), value.into()))
@@ -67,8 +73,10 @@ fn token_in(line: &str) -> Option<u64> {
 fn next_write<'p>(programs: impl Iterator<Item = &'p common::Node> + Clone) -> (usize, u64) {
     let mut found = None;
     until("a holder writes", || {
-        found =
-            programs.clone().enumerate().find_map(|(place, it)| Some((place, token_in(&it.try_answer()?)?)));
+        found = programs
+            .clone()
+            .enumerate()
+            .find_map(|(place, it)| Some((place, token_in(&it.try_answer()?)?)));
         found.is_some()
     });
     found.expect("just looked")
@@ -147,7 +155,8 @@ fn it_works_on_while_its_log_fails_or_blocks() {
         let (_reader, working_dir) = (has_reader.then_some(reader), Scratch::new());
         let mut command = command(&variables, &working_dir);
         let mut program = common::spawn(command.stdout(Stdio::piped()).stderr(OwnedFd::from(log)));
-        let mut lines = BufReader::new(program.stdout.take().expect("piped")).lines().map_while(Result::ok);
+        let mut lines =
+            BufReader::new(program.stdout.take().expect("piped")).lines().map_while(Result::ok);
         let (found, has_written) = mpsc::channel();
         // The node has logged its election by then.
         thread::spawn(move || found.send(lines.any(|line| token_in(&line).is_some())));
@@ -162,7 +171,9 @@ fn its_client_gets_in_by_a_certificate_of_its_own() {
     let typed = |start: &str, end: char| {
         let line = &readme[readme.find(start).expect(start)..];
         let mut command = common::diskeyval();
-        command.args(line[..line.find(end).expect("an end")].split(' ').skip(1)).current_dir(dir.path());
+        command
+            .args(line[..line.find(end).expect("an end")].split(' ').skip(1))
+            .current_dir(dir.path());
         command
     };
     fs::write(dir.file("secret"), secret()).expect("written");
@@ -186,9 +197,13 @@ fn its_client_gets_in_by_a_certificate_of_its_own() {
     let (_, client) = readme.split_once("ClientConfig::new(\"web\")").expect("a client");
     let (client, _) = client.split_once("```").expect("its end");
     assert!(!client.contains("secret"), "{client}");
-    let files: Vec<_> =
-        client.split('"').filter(|text| text.ends_with(".pem")).map(|name| dir.file(name)).collect();
-    let config = diskeyval_mio::ClientConfig::new("web").and_then(|config| config.node("127.0.0.1", port));
+    let files: Vec<_> = client
+        .split('"')
+        .filter(|text| text.ends_with(".pem"))
+        .map(|name| dir.file(name))
+        .collect();
+    let config =
+        diskeyval_mio::ClientConfig::new("web").and_then(|config| config.node("127.0.0.1", port));
     let config = config.expect("valid").tls_files(&files[0], &files[1], &files[2]);
     let client = diskeyval_mio::Client::connect(config).expect("usable files");
     client.with_timeout(common::PATIENCE).set("greeting", "hello").expect("it is let in");
@@ -216,7 +231,10 @@ fn three_replicas_are_replaced_one_by_one() {
     loop {
         let (holder, token) = next_write(replicas.iter().map(|(program, _)| program));
         assert!(token > last && has_lock(&volume(holder), token));
-        assert!((0..3).all(|replica| sent(&volume(replica)) > counted), "the counter has gone back");
+        assert!(
+            (0..3).all(|replica| sent(&volume(replica)) > counted),
+            "the counter has gone back"
+        );
         if is_replaced == [true; 3] {
             break;
         }

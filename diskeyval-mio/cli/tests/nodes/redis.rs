@@ -1,4 +1,5 @@
-//! The Redis port of real processes. `redis_libraries.py` tries it with the libraries of other languages.
+//! The Redis port of real processes. `redis_libraries.py` tries it with the libraries of other
+//! languages.
 
 #[cfg(target_os = "linux")]
 mod loan;
@@ -18,18 +19,18 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use crate::common::redis::{AGES, ask, connect};
 use crate::common::{Node, Scratch, ports, start, text, until};
 
-/// Moves a value to the other of two keys, and returns how often it has moved: a number comes again if it is lost, and there is
-/// none if it is doubled.
-const MOVE: &str = "EVAL \"local from, to = KEYS[1], KEYS[2] \
-    if redis.call('exists', to) == 1 then from, to = to, from end \
-    local moves = (redis.call('getdel', from) or 0) + 1 \
-    return redis.call('set', to, moves, 'nx') and moves\" 2 left right";
+/// Moves a value to the other of two keys, and returns how often it has moved: a number comes again
+/// if it is lost, and there is none if it is doubled.
+const MOVE: &str = "EVAL \"local from, to = KEYS[1], KEYS[2] if redis.call('exists', to) == 1 \
+                    then from, to = to, from end local moves = (redis.call('getdel', from) or 0) \
+                    + 1 return redis.call('set', to, moves, 'nx') and moves\" 2 left right";
 
 #[test]
 fn a_value_that_scripts_move_is_neither_lost_nor_doubled_while_nodes_are_killed() {
     let (dir, peers, redis) = (Scratch::with_certs(&["n1", "n2", "n3"]), ports(), ports::<3>());
     let start = |which: usize| {
-        let (data, address) = (dir.file(&format!("data-{which}")), format!("127.0.0.1:{}", redis[which]));
+        let (data, address) =
+            (dir.file(&format!("data-{which}")), format!("127.0.0.1:{}", redis[which]));
         Some(start(&dir, peers, which, &["--data", &data, "--redis", &address]))
     };
     let (mut nodes, (sender, replies), is_over) =
@@ -42,7 +43,9 @@ fn a_value_that_scripts_move_is_neither_lost_nor_doubled_while_nodes_are_killed(
                     is_over.load(Ordering::Relaxed) || connect(redis[which]).is_ok()
                 });
                 let Ok(mut stream) = connect(redis[which]) else { continue };
-                while ask(&mut stream, MOVE).is_ok_and(|reply| sender.send((which, reply)).is_ok()) {}
+                while ask(&mut stream, MOVE).is_ok_and(|reply| sender.send((which, reply)).is_ok())
+                {
+                }
             }
         });
     }
@@ -80,13 +83,16 @@ fn a_watch_reports_each_write_of_concurrent_clients_and_one_for_a_transaction() 
     ]);
     let mut node = Node::of(&mut command);
     node.set("other", "stays");
-    let mut position = node.json("changes k now")["position"].as_str().expect("a position").to_owned();
-    let rounds = [("SET k #", 1), ("GETSET k #", 1), ("MULTI\r\nSET k hidden\r\nSET k #\r\nEXEC", 6)];
+    let mut position =
+        node.json("changes k now")["position"].as_str().expect("a position").to_owned();
+    let rounds =
+        [("SET k #", 1), ("GETSET k #", 1), ("MULTI\r\nSET k hidden\r\nSET k #\r\nEXEC", 6)];
     for (request, lines) in rounds {
         let write = |client: usize| {
             let mut stream = connect(port).expect("it listens");
-            let pipeline: String =
-                (0..50).map(|nth| request.replace('#', &format!("{client}.{nth:02}")) + "\r\n").collect();
+            let pipeline: String = (0..50)
+                .map(|nth| request.replace('#', &format!("{client}.{nth:02}")) + "\r\n")
+                .collect();
             stream.write_all(format!("{pipeline}PING\r\n").as_bytes()).expect("it reads");
             let replies: Vec<String> = BufReader::new(stream)
                 .lines()
@@ -104,13 +110,18 @@ fn a_watch_reports_each_write_of_concurrent_clients_and_one_for_a_transaction() 
         let updates = changes["updates"].as_array().expect("no gap").iter();
         let mut values: Vec<&str> = updates.filter_map(|update| update["value"].as_str()).collect();
         values.sort_by_key(|value| value.as_bytes()[0]);
-        let expected: Vec<String> = (0..200).map(|nth| format!("{}.{:02}", nth / 50, nth % 50)).collect();
+        let expected: Vec<String> =
+            (0..200).map(|nth| format!("{}.{:02}", nth / 50, nth % 50)).collect();
         assert_eq!(values, expected, "{request}");
     }
 }
 
 /// Connects to `n1` by TLS, with the certificate of `n2` or with none.
-fn secure(dir: &Scratch, port: u16, has_certificate: bool) -> StreamOwned<ClientConnection, TcpStream> {
+fn secure(
+    dir: &Scratch,
+    port: u16,
+    has_certificate: bool,
+) -> StreamOwned<ClientConnection, TcpStream> {
     secure_with(dir, port, has_certificate, rustls::DEFAULT_VERSIONS)
 }
 
@@ -120,18 +131,21 @@ fn secure_with(
     has_certificate: bool,
     versions: &[&'static rustls::SupportedProtocolVersion],
 ) -> StreamOwned<ClientConnection, TcpStream> {
-    let certificate = |file: &str| CertificateDer::from_pem_file(dir.file(file)).expect("a certificate");
+    let certificate =
+        |file: &str| CertificateDer::from_pem_file(dir.file(file)).expect("a certificate");
     let mut roots = RootCertStore::empty();
     roots.add(certificate("ca.pem")).expect("a CA");
     let builder = ClientConfig::builder_with_provider(diskeyval_core::tls::provider().into());
-    let builder = builder.with_protocol_versions(versions).expect("versions").with_root_certificates(roots);
+    let builder =
+        builder.with_protocol_versions(versions).expect("versions").with_root_certificates(roots);
     let config = if has_certificate {
         let key = PrivateKeyDer::from_pem_file(dir.file("n2-key.pem")).expect("a key");
         builder.with_client_auth_cert(vec![certificate("n2.pem")], key).expect("a pair")
     } else {
         builder.with_no_client_auth()
     };
-    let session = ClientConnection::new(config.into(), "n1".try_into().expect("a name")).expect("a session");
+    let session =
+        ClientConnection::new(config.into(), "n1".try_into().expect("a name")).expect("a session");
     StreamOwned::new(session, connect(port).expect("it listens"))
 }
 
@@ -143,9 +157,12 @@ fn a_lock_is_renewed_and_released_without_a_script_through_a_failover() {
     });
     let cluster = cluster.expect("a cluster");
     let leader = cluster.leader(AGES).expect("a leader").clone();
-    let other =
-        (0..3).map(|which| cluster.node(which)).find(|node| node.id() != leader.id()).expect("a follower");
-    // Returns the first reply with a known outcome, and whether an earlier try may have taken effect.
+    let other = (0..3)
+        .map(|which| cluster.node(which))
+        .find(|node| node.id() != leader.id())
+        .expect("a follower");
+    // Returns the first reply with a known outcome, and whether an earlier try may have taken
+    // effect.
     let tried = |node: &diskeyval_mio::Node, request: &str| {
         let (mut reply, mut is_in_doubt) = (String::new(), false);
         until(request, || {
@@ -189,8 +206,15 @@ fn tls_and_passwords_that_change() {
     let (users, ca, address) = (dir.file("users"), dir.file("ca.pem"), format!("127.0.0.1:{port}"));
     let set_users = |text: &str| fs::write(&users, text).expect("it can be written");
     set_users("\u{feff}web write password=old\r\n");
-    let options =
-        ["--redis", &address, "--redis-tls", "--redis-client-ca", &ca, "--redis-users-file", &users];
+    let options = [
+        "--redis",
+        &address,
+        "--redis-tls",
+        "--redis-client-ca",
+        &ca,
+        "--redis-users-file",
+        &users,
+    ];
     let mut node = Node::start(&dir, "n1", own, &[], &options);
     node.set("k", "1");
     let plain = ask(&mut connect(port).expect("it listens"), "PING").expect("a reply");
@@ -202,7 +226,8 @@ fn tls_and_passwords_that_change() {
     assert_eq!(ask(&mut client, "AUTH web old").expect("a reply"), "+OK");
     let accepted = || {
         ["old", "new"].map(|word| {
-            ask(&mut secure(&dir, port, true), &format!("AUTH web {word}")).expect("a reply") == "+OK"
+            ask(&mut secure(&dir, port, true), &format!("AUTH web {word}")).expect("a reply")
+                == "+OK"
         })
     };
     for (text, is_good, expected) in [
@@ -217,7 +242,10 @@ fn tls_and_passwords_that_change() {
     // More than the buffers of TLS and of the socket take.
     let value = "v".repeat(60_000);
     client.write_all(format!("ECHO {value}\r\n").repeat(200).as_bytes()).expect("it reads");
-    assert_eq!(BufReader::new(client).lines().take(400).flatten().filter(|line| *line == value).count(), 200);
+    assert_eq!(
+        BufReader::new(client).lines().take(400).flatten().filter(|line| *line == value).count(),
+        200
+    );
 }
 
 #[test]
@@ -226,17 +254,26 @@ fn a_replaced_ca_closes_its_connections_and_an_added_ca_or_a_new_password_closes
         (Scratch::with_certs(&["n1", "n2"]), Scratch::with_certs(&["n1"]), ports());
     let (password, ca, address) =
         (dir.file("password"), dir.file("clients.pem"), format!("127.0.0.1:{port}"));
-    let [old, new] = [&dir, &other].map(|dir| fs::read_to_string(dir.file("ca.pem")).expect("a CA"));
+    let [old, new] =
+        [&dir, &other].map(|dir| fs::read_to_string(dir.file("ca.pem")).expect("a CA"));
     let write = |file: &str, text: &str| fs::write(file, text).expect("it can be written");
     write(&ca, &old);
     write(&password, "old");
-    let options =
-        ["--redis", &address, "--redis-tls", "--redis-client-ca", &ca, "--redis-password-file", &password];
+    let options = [
+        "--redis",
+        &address,
+        "--redis-tls",
+        "--redis-client-ca",
+        &ca,
+        "--redis-password-file",
+        &password,
+    ];
     let mut node = Node::start(&dir, "n1", own, &[], &options);
     node.set("k", "1");
     let mut open = secure(&dir, port, true);
     assert_eq!(ask(&mut open, "AUTH old").expect("a reply"), "+OK");
-    // These have not begun their handshakes. The reply to a later connection shows that they are accepted.
+    // These have not begun their handshakes. The reply to a later connection shows that they are
+    // accepted.
     let [mut early, mut late] = [(); 2].map(|()| secure(&dir, port, true));
     assert_eq!(ask(&mut secure(&dir, port, true), "AUTH old").expect("a reply"), "+OK");
 
@@ -292,7 +329,11 @@ fn clients_cannot_change_the_key_of_a_lock() {
     let (_cluster, node, mut client) = node_with_client();
     let _lock = node.lock("job", AGES).expect("it is free");
     let key = text(
-        &node.scan(KeyRange::prefix("lock/"), diskeyval_mio::Read::Linearizable).expect("a page").pairs[0].0,
+        &node
+            .scan(KeyRange::prefix("lock/"), diskeyval_mio::Read::Linearizable)
+            .expect("a page")
+            .pairs[0]
+            .0,
     );
     assert_eq!(ask(&mut client, "SET k 1").expect("a reply"), "+OK");
     for request in [
@@ -311,7 +352,10 @@ fn clients_cannot_change_the_key_of_a_lock() {
         format!(r#"EVAL "return redis.call('DEL', ARGV[1])" 0 {key}"#),
     ] {
         let reply = ask(&mut client, &request).expect("a reply");
-        assert!(reply.starts_with('-') && reply.contains("belongs to a lock"), "{request}: {reply}");
+        assert!(
+            reply.starts_with('-') && reply.contains("belongs to a lock"),
+            "{request}: {reply}"
+        );
     }
     assert_eq!(ask(&mut client, "SET lock/mine 1").expect("a reply"), "+OK");
     assert!(node.try_lock("job", AGES).expect("an answer").is_none());
@@ -324,13 +368,22 @@ fn a_changed_file_is_taken_although_another_one_is_bad() {
     dir.copy("n1.pem", "port.pem");
     fs::write(&users, "web write password=old").expect("it can be written");
     let address = format!("127.0.0.1:{port}");
-    let options =
-        ["--redis", &address, "--redis-cert", &cert, "--redis-key", &key, "--redis-users-file", &users];
+    let options = [
+        "--redis",
+        &address,
+        "--redis-cert",
+        &cert,
+        "--redis-key",
+        &key,
+        "--redis-users-file",
+        &users,
+    ];
     let node = Node::start(&dir, "n1", own, &[], &options);
     fs::write(&cert, "no certificate").expect("it can be written");
     fs::write(&users, "web write password=new").expect("it can be written");
     until("the new password counts", || {
-        ask(&mut secure(&dir, port, false), "AUTH web new").expect("the former certificate") == "+OK"
+        ask(&mut secure(&dir, port, false), "AUTH web new").expect("the former certificate")
+            == "+OK"
     });
     node.error_with("port.pem");
 }
@@ -340,8 +393,10 @@ fn tls_1_2_is_an_option_of_the_port() {
     let dir = Scratch::with_certs(&["n1"]);
     for (option, is_accepted) in [("--redis-tls", false), ("--redis-tls12", true)] {
         let [own, port] = ports();
-        let _node = Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{port}"), option]);
-        let ping = |port| ask(&mut secure_with(&dir, port, false, &[&rustls::version::TLS12]), "PING");
+        let _node =
+            Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{port}"), option]);
+        let ping =
+            |port| ask(&mut secure_with(&dir, port, false, &[&rustls::version::TLS12]), "PING");
         until("it listens", || connect(port).is_ok());
         assert_eq!(ping(port).is_ok_and(|reply| reply == "+PONG"), is_accepted, "{option}");
         assert!(ping(own).is_err(), "nodes use TLS 1.3");
@@ -356,15 +411,20 @@ fn a_thawed_node_drops_the_requests_of_clients_that_have_left() {
     let node = Node::start(&dir, "n1", listen, &[], &["--redis", &format!("127.0.0.1:{port}")]);
     let [mut leaves, mut waits] = [(); 2].map(|()| connect(port).expect("it listens"));
     until("it serves", || {
-        [&mut leaves, &mut waits].into_iter().all(|it| ask(it, "SET up 1").is_ok_and(|reply| reply == "+OK"))
+        [&mut leaves, &mut waits]
+            .into_iter()
+            .all(|it| ask(it, "SET up 1").is_ok_and(|reply| reply == "+OK"))
     });
     node.signal(Signal::STOP);
     thread::sleep(std::time::Duration::from_secs(7));
     let mut unaccepted = connect(port).expect("the kernel accepts it");
-    for (stream, key) in [(&mut leaves, "left"), (&mut unaccepted, "unaccepted"), (&mut waits, "waited")] {
+    for (stream, key) in
+        [(&mut leaves, "left"), (&mut unaccepted, "unaccepted"), (&mut waits, "waited")]
+    {
         write!(stream, "SET {key} 1\r\n").expect("sent");
     }
-    // A process that another test is starting may hold these descriptors, too, so dropping them would not close them.
+    // A process that another test is starting may hold these descriptors, too, so dropping them
+    // would not close them.
     for stream in [leaves, unaccepted] {
         stream.shutdown(std::net::Shutdown::Both).expect("it is connected");
     }

@@ -1,4 +1,5 @@
-//! A node refuses to start with options that would lose or leak data, and starts with those that only resemble them.
+//! A node refuses to start with options that would lose or leak data, and starts with those that
+//! only resemble them.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,12 +9,14 @@ use diskeyval_mio::{ClientAccess, Config, ConfigError, StartError};
 
 use crate::common::{Mounted, Node, Scratch, diskeyval, until};
 
-/// Returns `diskeyval node` in a directory. Words that begin with `DISKEYVAL_`, in any case, are variables.
+/// Returns `diskeyval node` in a directory. Words that begin with `DISKEYVAL_`, in any case, are
+/// variables.
 fn command(dir: &Scratch, line: &str) -> Command {
     let mut command = diskeyval();
     command.arg("node").current_dir(dir.path());
     for word in line.split(' ') {
-        match word.split_once('=').filter(|(name, _)| name.to_uppercase().starts_with("DISKEYVAL_")) {
+        match word.split_once('=').filter(|(name, _)| name.to_uppercase().starts_with("DISKEYVAL_"))
+        {
             Some((name, value)) => command.env(name, value),
             None => command.arg(word),
         };
@@ -24,13 +27,15 @@ fn command(dir: &Scratch, line: &str) -> Command {
 /// Returns the paths of all that is below a directory.
 fn tree(dir: PathBuf) -> Vec<PathBuf> {
     let entries = fs::read_dir(&dir).into_iter().flatten();
-    let mut paths =
-        Vec::from_iter(entries.flat_map(|entry| tree(entry.expect("an entry").path())).chain([dir]));
+    let mut paths = Vec::from_iter(
+        entries.flat_map(|entry| tree(entry.expect("an entry").path())).chain([dir]),
+    );
     paths.sort();
     paths
 }
 
-/// Checks that a node ends with 2, has created no file, and has an error with all these parts. Returns that error.
+/// Checks that a node ends with 2, has created no file, and has an error with all these parts.
+/// Returns that error.
 #[track_caller]
 fn is_refused(dir: &Scratch, line: &str, said: &[&str]) -> String {
     let before = tree(dir.0.clone());
@@ -76,15 +81,22 @@ fn alone_is_refused_beside_a_cluster() {
         ("--alone --id n1 --peer n2=127.0.0.1:1", "--peer"),
         ("--alone --id n1 --join n2=127.0.0.1:1", "--join"),
     ] {
-        is_refused(&dir, &format!("{line} --data data"), &["remove `alone`", "DISKEYVAL_ALONE", option]);
+        is_refused(
+            &dir,
+            &format!("{line} --data data"),
+            &["remove `alone`", "DISKEYVAL_ALONE", option],
+        );
     }
-    let error = error_of_programs(alone_with("DISKEYVAL_DISCOVER", "127.0.0.1:1").persist(&dir.file("data")));
+    let error = error_of_programs(
+        alone_with("DISKEYVAL_DISCOVER", "127.0.0.1:1").persist(&dir.file("data")),
+    );
     assert!(matches!(error, ConfigError::AloneInCluster { .. }), "{error}");
     assert!(!dir.0.join("data").exists());
 
     starts(
         &dir,
-        "DISKEYVAL_ALONE=true DISKEYVAL_VOTERS=5 DISKEYVAL_ZONE=a DISKEYVAL_SECRET_FILE=none --data data",
+        "DISKEYVAL_ALONE=true DISKEYVAL_VOTERS=5 DISKEYVAL_ZONE=a DISKEYVAL_SECRET_FILE=none \
+         --data data",
     );
 }
 
@@ -93,12 +105,22 @@ fn a_new_node_does_not_leave_out_a_directory_that_waits_for_it() {
     let dir = Scratch::new();
     fs::create_dir(dir.file("volume")).expect("a directory");
     fs::create_dir_all(dir.file("data/lost+found")).expect("a directory");
-    fs::write(dir.file("node.json"), r#"{"alone": true, "persistence": {"dir": "volume"}}"#).expect("a file");
+    fs::write(dir.file("node.json"), r#"{"alone": true, "persistence": {"dir": "volume"}}"#)
+        .expect("a file");
     let remedy = "Mount any volume at data";
-    is_refused(&dir, "--config node.json --data data", &["`persistence.dir`", "names volume", remedy]);
+    is_refused(
+        &dir,
+        "--config node.json --data data",
+        &["`persistence.dir`", "names volume", remedy],
+    );
     is_refused(&dir, "--config node.json DISKEYVAL_DATA=data", &["`persistence.dir`", remedy]);
-    is_refused(&dir, "--alone DISKEYVAL_DATA=volume --data data", &["DISKEYVAL_DATA names volume", remedy]);
-    let of_program = || alone_with("DISKEYVAL_DATA", &dir.file("volume")).persist(&dir.file("data"));
+    is_refused(
+        &dir,
+        "--alone DISKEYVAL_DATA=volume --data data",
+        &["DISKEYVAL_DATA names volume", remedy],
+    );
+    let of_program =
+        || alone_with("DISKEYVAL_DATA", &dir.file("volume")).persist(&dir.file("data"));
     assert!(error_of_programs(of_program()).to_string().contains("`persist_by_default`"));
 
     // The systemd unit names a directory below that of the file.
@@ -132,9 +154,14 @@ fn a_new_directory_has_no_quotation_marks_and_no_tilde() {
     }
     starts(&dir, "--alone --data it's~");
     // The command expands the tilde, and a program does not.
-    for (path, remedy) in [("~/data", "give the whole path"), ("\"data\"", "remove the quotation marks")] {
+    for (path, remedy) in
+        [("~/data", "give the whole path"), ("\"data\"", "remove the quotation marks")]
+    {
         let error = error_of_programs(alone_with("DISKEYVAL_DATA", path));
-        assert!(matches!(&error, ConfigError::BadDirectory { why } if why.contains(remedy)), "{error}");
+        assert!(
+            matches!(&error, ConfigError::BadDirectory { why } if why.contains(remedy)),
+            "{error}"
+        );
     }
 }
 
@@ -144,7 +171,8 @@ fn a_variable_that_asks_in_vain_for_tls_leaves_no_plain_redis_port() {
     let plain = "--alone --data data --redis 127.0.0.1:0";
     for name in ["TSL", "SSL", "TLS_ENABLED", "CERT_FILE", "KEY_FILE", "CLIENTCA", "CA", "tls"] {
         let name = format!("DISKEYVAL_REDIS_{name}");
-        let error = is_refused(&dir, &format!("{plain} {name}=hidden"), &[&name, "DISKEYVAL_REDIS_TLS,"]);
+        let error =
+            is_refused(&dir, &format!("{plain} {name}=hidden"), &[&name, "DISKEYVAL_REDIS_TLS,"]);
         assert!(!error.contains("hidden"), "{error}");
     }
     for (name, remedy) in
@@ -158,13 +186,15 @@ fn a_variable_that_asks_in_vain_for_tls_leaves_no_plain_redis_port() {
 
     let of_platforms =
         "DISKEYVAL_REDIS_TLS_SERVICE_HOST=10.0.0.1 DISKEYVAL_REDIS_TLS_PORT=tcp://10.0.0.1:6379";
-    let harmless =
-        "DISKEYVAL_REDIS_URL=x DISKEYVAL_REDIS_HOST=x DISKEYVAL_REDIS_SSL=false DISKEYVAL_REDIS_TLS=false";
+    let harmless = "DISKEYVAL_REDIS_URL=x DISKEYVAL_REDIS_HOST=x DISKEYVAL_REDIS_SSL=false \
+                    DISKEYVAL_REDIS_TLS=false";
     starts(&dir, &format!("{plain} {of_platforms} {harmless}"));
     starts(&dir, "--alone DISKEYVAL_REDIS_SSL=true");
     starts(
         &dir,
-        &format!("{plain} --redis-cert redis.pem --redis-key redis-key.pem DISKEYVAL_REDIS_SSL=true"),
+        &format!(
+            "{plain} --redis-cert redis.pem --redis-key redis-key.pem DISKEYVAL_REDIS_SSL=true"
+        ),
     );
 }
 
@@ -176,12 +206,18 @@ fn a_variable_that_asks_in_vain_for_passwords_or_client_certificates_leaves_no_o
     let encrypted = format!("{plain} --redis-cert redis.pem --redis-key redis-key.pem");
     for (port, names, option, file) in [
         (plain, ["PASSWORD", "PASWORD_FILE", "USER_FILE", "ACLFILE"], "password-file", "password"),
-        (&encrypted, ["CLIENTCA", "CLIENT_CA_FILE", "TLS_CA_CERT", "CLEINT_CA"], "client-ca", "ca.pem"),
+        (
+            &encrypted,
+            ["CLIENTCA", "CLIENT_CA_FILE", "TLS_CA_CERT", "CLEINT_CA"],
+            "client-ca",
+            "ca.pem",
+        ),
     ] {
         for name in names.map(|name| format!("DISKEYVAL_REDIS_{name}")) {
             let remedy = format!("DISKEYVAL_REDIS_{}", option.to_uppercase().replace('-', "_"));
             assert!(
-                !is_refused(&dir, &format!("{port} {name}=hidden"), &[&name, &remedy]).contains("hidden")
+                !is_refused(&dir, &format!("{port} {name}=hidden"), &[&name, &remedy])
+                    .contains("hidden")
             );
         }
         starts(&dir, &format!("{port} --redis-{option} {file} DISKEYVAL_REDIS_{}=x", names[0]));
@@ -199,7 +235,11 @@ fn a_switch_that_is_off_in_vain_is_refused_if_it_can_lose_data() {
         &format!("{node} --data data DISKEYVAL_BOOTSTRAP=false"),
         &["DISKEYVAL_BOOTSTRAP", "empty cluster"],
     );
-    is_refused(&dir, &format!("{node} DISKEYVAL_TEMPORARY=false"), &["DISKEYVAL_TEMPORARY", "would be lost"]);
+    is_refused(
+        &dir,
+        &format!("{node} DISKEYVAL_TEMPORARY=false"),
+        &["DISKEYVAL_TEMPORARY", "would be lost"],
+    );
     starts(&dir, &format!("{node} --data data DISKEYVAL_TEMPORARY=false"));
 
     let variables =
@@ -216,10 +256,15 @@ fn an_empty_prefix_is_refused() {
         ("--allow-reader web=", "--allow-reader"),
         ("DISKEYVAL_ALLOW_READER=jobs=app/,web=", "DISKEYVAL_ALLOW_READER"),
     ] {
-        is_refused(&dir, &format!("--alone --data data {rule}"), &[name, "`web=` is empty", "give `web`"]);
+        is_refused(
+            &dir,
+            &format!("--alone --data data {rule}"),
+            &[name, "`web=` is empty", "give `web`"],
+        );
     }
-    let file =
-        |rule: &str| fs::write(dir.file("node.json"), format!(r#"{{"alone": true, "clients": [{rule}]}}"#));
+    let file = |rule: &str| {
+        fs::write(dir.file("node.json"), format!(r#"{{"alone": true, "clients": [{rule}]}}"#))
+    };
     file(r#"{"name": "web", "prefix": ""}"#).expect("a file");
     is_refused(&dir, "--config node.json --data data", &["clients", "leave `prefix` out"]);
     assert!(matches!("*=".parse::<ClientAccess>(), Err(ConfigError::EmptyPrefix { .. })));

@@ -1,8 +1,9 @@
 //! What released versions have stored opens whole.
 //!
-//! Each wrote a directory, with a snapshot and a log after it, and a backup. 0.1.0 and 0.1.1 were given `set kN value number N`
-//! several times, `delete k7`, `snapshot`, `set kN later N`, and a `cas` that did not match. 0.1.1 also stored a
-//! counter, keys that expire in ten years, and a write of a client from outside.
+//! Each wrote a directory, with a snapshot and a log after it, and a backup. 0.1.0 and 0.1.1 were
+//! given `set kN value number N` several times, `delete k7`, `snapshot`, `set kN later N`, and a
+//! `cas` that did not match. 0.1.1 also stored a counter, keys that expire in ten years, and a
+//! write of a client from outside.
 //!
 //! `write_fixtures.py` in the laboratory describes the data of the later releases.
 
@@ -36,7 +37,8 @@ fn copy_directory(from: &Path, to: &Path) {
     }
 }
 
-/// The keys `kN`: the first of them as they were before the snapshot, the others as they were set after it.
+/// The keys `kN`: the first of them as they were before the snapshot, the others as they were set
+/// after it.
 fn numbered(until: u32, later_from: u32) -> Map<String, Value> {
     let value = |number| match number < later_from {
         true => format!("value number {number}"),
@@ -87,7 +89,8 @@ fn restore_backup(name: &str, expected: Map<String, Value>) -> (Scratch, Node) {
     let dir = Scratch::with_certs(&["n1"]);
     let data = format!("{}/data", dir.path());
     let backup = kept(name);
-    let done = run(&["restore", "--from", backup.to_str().expect("text"), "--data", &data, "--id", "n1"]);
+    let done =
+        run(&["restore", "--from", backup.to_str().expect("text"), "--data", &data, "--id", "n1"]);
     assert!(done.status.success(), "{}", text(&done.stderr));
     assert!(text(&done.stdout).contains("the backup has no date"), "{}", text(&done.stdout));
     let node = opened(&dir, &data, expected);
@@ -163,7 +166,8 @@ impl Release {
 
     /// Returns the keys, values and revisions that the release has reported.
     fn pairs(&self, name: &str) -> Vec<Value> {
-        serde_json::from_slice(&fs::read(self.file(&format!("{name}.json"))).expect("a file")).expect("JSON")
+        serde_json::from_slice(&fs::read(self.file(&format!("{name}.json"))).expect("a file"))
+            .expect("JSON")
     }
 
     fn redis_address(&self) -> String {
@@ -189,7 +193,10 @@ impl Release {
         let mut port = port.expect("just connected");
         for half in ["early", "late"] {
             assert_eq!(node.ask(format!("get {half}/plain")), "value second");
-            assert_eq!(node.json(&format!(r#"batch [{{"add":"{half}/counter","by":1}}]"#))["results"][0], 43);
+            assert_eq!(
+                node.json(&format!(r#"batch [{{"add":"{half}/counter","by":1}}]"#))["results"][0],
+                43
+            );
             for (request, reply) in [
                 ("SELECT 0".to_owned(), "+OK"),
                 (format!("HLEN {half}/hash"), ":130"),
@@ -225,9 +232,11 @@ fn assert_keys_expire(node: &mut Node) {
 
 #[test]
 fn every_kept_release_is_tested() {
-    let entries = fs::read_dir(kept("releases")).expect("a directory").map(|entry| entry.expect("an entry"));
-    let mut folders =
-        Vec::from_iter(entries.filter(|entry| entry.path().is_dir()).map(|entry| entry.file_name()));
+    let entries =
+        fs::read_dir(kept("releases")).expect("a directory").map(|entry| entry.expect("an entry"));
+    let mut folders = Vec::from_iter(
+        entries.filter(|entry| entry.path().is_dir()).map(|entry| entry.file_name()),
+    );
     folders.retain(|folder| !RELEASES.iter().any(|release| folder == release));
     assert!(folders.is_empty(), "add {folders:?} to RELEASES");
 }
@@ -258,12 +267,18 @@ fn an_observer_of_each_release_returns_to_its_cluster() {
     for release in Release::since("0.1.4") {
         let (listed, data) = (ports::<2>(), release.directory("observer"));
         let _voter = release.replica(&release.directory("replica"), &listed, listed[0]);
-        let mut node =
-            replicas::replica(&release.dir, &listed, listed[1], &["--data", &data, "--voters", "1"]);
+        let mut node = replicas::replica(
+            &release.dir,
+            &listed,
+            listed[1],
+            &["--data", &data, "--voters", "1"],
+        );
         assert_eq!(pairs(&mut node), release.pairs("replica"));
-        let names =
-            fs::read_dir(&data).expect("a directory").map(|entry| entry.expect("an entry").file_name());
-        let quarantined = Vec::from_iter(names.filter(|name| name.to_string_lossy().starts_with("aside-")));
+        let names = fs::read_dir(&data)
+            .expect("a directory")
+            .map(|entry| entry.expect("an entry").file_name());
+        let quarantined =
+            Vec::from_iter(names.filter(|name| name.to_string_lossy().starts_with("aside-")));
         assert!(quarantined.is_empty(), "{quarantined:?}");
     }
 }
@@ -290,7 +305,9 @@ fn the_backup_of_each_release_restores_whole() {
         let mut expected = release.pairs("member");
         // A restore counts the age of a backup that has a date.
         let header = fs::read(&backup).expect("a file");
-        let date = Duration::from_millis(u64::from_le_bytes(header[10..18].try_into().expect("eight bytes")));
+        let date = Duration::from_millis(u64::from_le_bytes(
+            header[10..18].try_into().expect("eight bytes"),
+        ));
         if release.version != "0.1.2" && UNIX_EPOCH + date + TTL < SystemTime::now() {
             expected.retain(|pair| pair["value"] != "alice");
         }
@@ -312,7 +329,9 @@ fn the_export_of_each_release_imports_whole() {
         assert!(pairs(&mut node).is_empty());
         let export = release.file("export.jsonl");
         let format = (release.version == "0.1.3").then_some("--escaped");
-        succeeds(&Vec::from_iter(["ctl", "--data", &data, "import", &export].into_iter().chain(format)));
+        succeeds(&Vec::from_iter(
+            ["ctl", "--data", &data, "import", &export].into_iter().chain(format),
+        ));
         assert_eq!(without_revisions(pairs(&mut node)), without_revisions(release.pairs("member")));
         assert_keys_expire(&mut node);
         release.goes_on(&mut node, &data);
@@ -324,7 +343,8 @@ fn the_export_of_each_release_imports_whole() {
 fn the_safety_copy_of_each_release_undoes_its_deletion() {
     for release in Release::since("0.1.5") {
         let data = release.directory("member");
-        let copy = fs::read_dir(format!("{data}/deleted")).expect("a directory").next().expect("a copy");
+        let copy =
+            fs::read_dir(format!("{data}/deleted")).expect("a directory").next().expect("a copy");
         let name = copy.expect("an entry").file_name();
         let revision: u64 = name.to_string_lossy()[..20].parse().expect("a revision");
         let mut node = release.member(&data);

@@ -80,21 +80,31 @@ fn no_node_starts_where_a_restore_was_interrupted() {
 
     // What a restore begins with, and removes at the end.
     let new = dir.file("new");
-    fs::create_dir(&new).and_then(|()| fs::write(format!("{new}/restoring"), "")).expect("a directory");
+    fs::create_dir(&new)
+        .and_then(|()| fs::write(format!("{new}/restoring"), ""))
+        .expect("a directory");
     let said = [new.as_str(), "delete that directory and restore again"];
-    fails(&["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--data", &new], 1, said);
+    fails(
+        &["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--data", &new],
+        1,
+        said,
+    );
     fails(&restore(&file, &new), 2, said);
     fs::remove_dir_all(&new).expect("a directory");
     restored(&file, &new);
     assert_eq!(node(&dir, &new).ask("get k"), "value v");
 }
 
-/// The backup is dated 2025-01-01. It has the key `stays`, `session` with an hour to live, `later` with 300,000,000 s, and a lock.
+/// The backup is dated 2025-01-01. It has the key `stays`, `session` with an hour to live, `later`
+/// with 300,000,000 s, and a lock.
 #[test]
 fn keys_that_have_expired_since_a_backup_are_not_restored() {
     let dir = Scratch::with_certs(&["n1"]);
     let data = dir.file("data");
-    let done = run(&restore(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/backup-1001.dkv"), &data));
+    let done = run(&restore(
+        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/backup-1001.dkv"),
+        &data,
+    ));
     let said = text(&done.stdout);
     assert!(said.starts_with("2 keys of revision"), "{said}");
     assert!(

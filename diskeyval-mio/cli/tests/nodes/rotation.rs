@@ -95,15 +95,22 @@ fn a_ca_is_replaced_in_three_steps_and_every_write_is_acknowledged() {
     });
     let ports: [u16; 3] = ports();
     // However slow the machine is: no write is refused unless the others are gone.
-    let mut calm =
-        vec!["--election-timeout-ms", "3000", "--rpc-timeout-ms", "20000", "--proposal-timeout-ms", "50000"];
+    let mut calm = vec![
+        "--election-timeout-ms",
+        "3000",
+        "--rpc-timeout-ms",
+        "20000",
+        "--proposal-timeout-ms",
+        "50000",
+    ];
     // And files are looked at when that is asked for.
     let seldom = r#"{"nodeId": "n1", "tlsFiles": {"cert": "", "key": "", "ca": "", "lookEveryMs": 3600000}}"#;
     put(&old, "node.json", seldom.as_bytes());
     let config = old.0.join("node.json");
     calm.extend(["--config", config.to_str().expect("text")]);
     let mut nodes = [0, 1, 2].map(|which| {
-        let peers: Vec<_> = NAMES.into_iter().zip(ports).filter(|(name, _)| *name != NAMES[which]).collect();
+        let peers: Vec<_> =
+            NAMES.into_iter().zip(ports).filter(|(name, _)| *name != NAMES[which]).collect();
         Node::start(&own[which], NAMES[which], ports[which], &peers, &calm)
     });
     nodes.iter_mut().for_each(Node::is_seated);
@@ -118,7 +125,8 @@ fn a_ca_is_replaced_in_three_steps_and_every_write_is_acknowledged() {
     reload(&mut n3);
     writer.with_node(reload);
 
-    // 2. Every node gets a certificate of the new one. A pair that is half replaced changes nothing.
+    // 2. Every node gets a certificate of the new one. A pair that is half replaced changes
+    //    nothing.
     for (dir, name) in own.iter().zip(NAMES) {
         put(dir, &format!("{name}.pem"), &get(&new, &format!("{name}.pem")));
     }
@@ -168,7 +176,8 @@ fn a_node_tells_how_many_days_are_left() {
     assert_eq!(node.ask("reload"), "ok", "there is nothing new");
 }
 
-/// The signal is sent by a terminal that is closed, too, and does not end a node any more: that nobody types does.
+/// The signal is sent by a terminal that is closed, too, and does not end a node any more: that
+/// nobody types does.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_node_whose_terminal_is_closed_ends() {
@@ -178,8 +187,18 @@ fn a_node_whose_terminal_is_closed_ends() {
     let (mut ours, theirs) = common::terminal::terminal();
     let end = || theirs.try_clone().expect("a terminal");
     let mut command = diskeyval();
-    command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"]);
-    let mut child = common::spawn(command.env("TERM", "xterm").stdin(end()).stdout(end()).stderr(end()));
+    command.args([
+        "node",
+        "--id",
+        "solo",
+        "--listen",
+        "127.0.0.1:0",
+        "--certs",
+        dir.path(),
+        "--temporary",
+    ]);
+    let mut child =
+        common::spawn(command.env("TERM", "xterm").stdin(end()).stdout(end()).stderr(end()));
     // Only the node holds the other end of the terminal from now on.
     drop((command, theirs));
     let mut screen = String::new();

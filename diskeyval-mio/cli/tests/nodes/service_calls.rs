@@ -1,4 +1,5 @@
-//! The calls for services, on real nodes. The simulated tests of `diskeyval-smol` try them under faults.
+//! The calls for services, on real nodes. The simulated tests of `diskeyval-smol` try them under
+//! faults.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -7,12 +8,14 @@ use diskeyval_mio::{Cluster, Expiry, Op, Read};
 const LONG: Duration = Duration::from_secs(600);
 
 #[test]
-fn a_service_registers_probes_and_writes_under_its_lock() -> Result<(), Box<dyn std::error::Error>> {
+fn a_service_registers_probes_and_writes_under_its_lock() -> Result<(), Box<dyn std::error::Error>>
+{
     let cluster = Cluster::dev(1)?;
     let node = cluster.node(0).with_timeout(LONG);
     let (mut replicas, registering) = (node.mirror("replica/")?, node.clone());
-    let registration =
-        std::thread::spawn(move || (registering.register("replica/a", "", LONG), registering.ended()));
+    let registration = std::thread::spawn(move || {
+        (registering.register("replica/a", "", LONG), registering.ended())
+    });
     assert_eq!(replicas.changed()?.len(), 1);
     node.readiness()?;
     assert!(node.prometheus()?.contains("diskeyval_build_version"));

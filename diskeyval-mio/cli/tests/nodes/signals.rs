@@ -1,4 +1,5 @@
-//! Programs that end at a signal. Each test starts the test program again, and that process plays the program.
+//! Programs that end at a signal. Each test starts the test program again, and that process plays
+//! the program.
 
 use std::io::{self, Write};
 use std::os::unix::process::ExitStatusExt;
@@ -42,19 +43,26 @@ impl Fleet {
         let mut configs = replicas::<4>(&secret());
         for config in &mut configs {
             // Only a handover removes a member.
-            config.discovery.as_mut().expect("it has one").replace_after = Duration::from_secs(3600);
+            config.discovery.as_mut().expect("it has one").replace_after =
+                Duration::from_secs(3600);
         }
         let [a, b, c, last] = configs;
-        let program =
-            common::Node::of(common::this_test().env(CONFIG, serde_json::to_string(&last).expect("JSON")));
-        let fleet = Fleet { nodes: [a, b, c].map(|config| Node::start(config).expect("it starts")), program };
+        let program = common::Node::of(
+            common::this_test().env(CONFIG, serde_json::to_string(&last).expect("JSON")),
+        );
+        let fleet = Fleet {
+            nodes: [a, b, c].map(|config| Node::start(config).expect("it starts")),
+            program,
+        };
         fleet.program.error("serves");
         fleet.has_members(4);
         fleet
     }
 
     fn has_members(&self, count: usize) {
-        until("the members are as expected", || self.nodes[0].members().expect("it runs").len() == count);
+        until("the members are as expected", || {
+            self.nodes[0].members().expect("it runs").len() == count
+        });
     }
 
     fn dies_of(mut self, signal: Signal) {
@@ -66,7 +74,9 @@ impl Fleet {
     fn finishes_its_work(mut self) {
         assert_eq!(self.program.ends_on(Signal::TERM), Some(0));
         self.has_members(3);
-        until("its last write is there", || self.nodes[0].get("last").is_ok_and(|value| value.is_some()));
+        until("its last write is there", || {
+            self.nodes[0].get("last").is_ok_and(|value| value.is_some())
+        });
     }
 }
 
@@ -107,7 +117,10 @@ fn a_main_that_returns_at_a_refused_call_does_not_cut_the_handover_short() {
     let program = |config| {
         let (node, _signals) = blocking(config);
         say("serves");
-        while !matches!(node.get("k"), Err(diskeyval_mio::Error::Refused(diskeyval_mio::Refusal::Stopped))) {}
+        while !matches!(
+            node.get("k"),
+            Err(diskeyval_mio::Error::Refused(diskeyval_mio::Refusal::Stopped))
+        ) {}
     };
     Fleet::with(program).dies_of(Signal::TERM);
 }
@@ -150,10 +163,12 @@ fn only_a_second_ctrl_c_ends_a_program_whose_shutdown_hangs() {
 /// No test waits for so long.
 const TTL: Duration = Duration::from_secs(3600);
 
-/// Takes the lock `job`, and sets the key `alive` with a plain lease. Returns once the lock counts as lost.
+/// Takes the lock `job`, and sets the key `alive` with a plain lease. Returns once the lock counts
+/// as lost.
 fn hold_until_told<K>(store: &Store<K>) -> (Lock, Lease) {
     let store = store.with_timeout(PATIENCE);
-    let (lock, lease) = (store.lock("job", TTL).expect("it is free"), store.lease(TTL).expect("a lease"));
+    let (lock, lease) =
+        (store.lock("job", TTL).expect("it is free"), store.lease(TTL).expect("a lease"));
     store.set_with("alive", "yes", &lease).expect("written");
     say("serves");
     lock.lost();
@@ -180,7 +195,8 @@ fn a_lock_that_is_not_dropped_outlives_its_process() {
     assert!(Fleet::with(program).keeps_its_lock());
 }
 
-/// Sends SIGTERM to a program that has read the remaining time of a plain lease. Returns whether the lease has outlived the program.
+/// Sends SIGTERM to a program that has read the remaining time of a plain lease. Returns whether
+/// the lease has outlived the program.
 fn keeps_a_promised_lease(program: fn(Config)) -> bool {
     let mut fleet = Fleet::with(program);
     fleet.program.ends_on(Signal::TERM);
@@ -278,10 +294,12 @@ fn a_signal_between_two_waits_is_kept_for_the_next() {
     let program = |config| {
         let (node, signals) = asynchronous(config);
         drop(signals.wait());
-        let mut own = signal_hook::iterator::Signals::new([Signal::TERM.as_raw()]).expect("a handler");
+        let mut own =
+            signal_hook::iterator::Signals::new([Signal::TERM.as_raw()]).expect("a handler");
         say("serves");
         own.forever().next();
-        let set = |key| block_on(node.with_timeout(PATIENCE).set(key, "words")).expect("the node runs");
+        let set =
+            |key| block_on(node.with_timeout(PATIENCE).set(key, "words")).expect("the node runs");
         set("job");
         block_on(signals.wait());
         set("last");

@@ -47,7 +47,8 @@ impl Fixture {
     }
 
     fn start(&self, config: &Config) -> Subject {
-        let (control, [redis, monitor]) = (self.dir.file(&format!("{}.sock", config.port)), ports());
+        let (control, [redis, monitor]) =
+            (self.dir.file(&format!("{}.sock", config.port)), ports());
         let mut config = config.clone().secret(&self.secret).control(&control);
         config = config.allow("app".parse().expect("a name"));
         config.redis = Redis::listen("127.0.0.1", redis).ok();
@@ -73,7 +74,8 @@ impl Fixture {
         })
     }
 
-    /// Compares the row of a state, which the node has reached and keeps. A busy machine may need several tries for a cell.
+    /// Compares the row of a state, which the node has reached and keeps. A busy machine may need
+    /// several tries for a cell.
     fn check(&self, state: &str, subject: &Subject) {
         let row = rows().find(|row| row[0].split(", ").any(|name| name == state)).expect(state);
         let Subject { node, control } = subject;
@@ -102,13 +104,15 @@ impl Fixture {
     }
 
     fn client(&self, name: &str, node: &Node) -> Client {
-        let config = ClientConfig::new(name).and_then(|it| it.node("127.0.0.1", node.local_addr().port()));
+        let config =
+            ClientConfig::new(name).and_then(|it| it.node("127.0.0.1", node.local_addr().port()));
         Client::connect(config.expect("valid").secret(&self.secret)).expect("it starts")
     }
 
     fn remote_client(&self, node: &Node) -> String {
         let client = self.client("app", node).with_timeout(Duration::from_secs(1));
-        let answer = client.get("k").and_then(|_| diskeyval_host::command::Operate::status(&client));
+        let answer =
+            client.get("k").and_then(|_| diskeyval_host::command::Operate::status(&client));
         let said = match answer {
             Ok(status) if status.node_id == *node.id() => return "served".into(),
             Ok(_) => return "redirected".into(),
@@ -117,7 +121,9 @@ impl Fixture {
         let own = format!("{}: ", node.local_addr());
         match said.split("; ").find_map(|part| part.strip_prefix(&own)).unwrap_or_default() {
             why if why.contains("it is an observer") => "redirected".into(),
-            why if why.contains("serves no clients") || why.contains("the node stops") => "refused".into(),
+            why if why.contains("serves no clients") || why.contains("the node stops") => {
+                "refused".into()
+            }
             _ if TcpStream::connect(node.local_addr()).is_err() => CLOSED.into(),
             _ => said,
         }
@@ -126,7 +132,9 @@ impl Fixture {
 
 impl Subject {
     fn wait_for(&self, is_it: impl Fn(&Standing) -> bool) {
-        until("the node has the state", || self.node.status().is_ok_and(|status| is_it(&status.standing)));
+        until("the node has the state", || {
+            self.node.status().is_ok_and(|status| is_it(&status.standing))
+        });
     }
 }
 
@@ -184,7 +192,9 @@ fn from_founding_to_damage(fixture: &Fixture) {
 
     let others = [&configs[1], &configs[2]].map(|config| fixture.start(config));
     for number in 0..20 {
-        until("a write is committed", || first.node.set(format!("k{number}"), "v".repeat(1000)).is_ok());
+        until("a write is committed", || {
+            first.node.set(format!("k{number}"), "v".repeat(1000)).is_ok()
+        });
     }
     fixture.check("member with a leader", &first);
 
@@ -213,8 +223,9 @@ fn outside(fixture: &Fixture) {
 
     let members = fixture.members().map(|config| fixture.start(&config));
     members.iter().for_each(|member| member.node.wait_ready(PATIENCE).expect("it is admitted"));
-    let is_removed =
-        || matches!(members[2].node.status().map(|it| it.standing.clone()), Ok(Standing::Removed(_)));
+    let is_removed = || {
+        matches!(members[2].node.status().map(|it| it.standing.clone()), Ok(Standing::Removed(_)))
+    };
     until("it is removed", || members[0].node.remove(members[2].node.id()).is_ok() || is_removed());
     until("it knows that", is_removed);
     fixture.check("removed", &members[2]);
@@ -227,12 +238,14 @@ fn short_lived(mut config: Config) -> Config {
 }
 
 fn handing_over(fixture: &Fixture) {
-    let ([mut first, second, third], [port]) = (replicas::<3>(&fixture.secret).map(short_lived), ports());
+    let ([mut first, second, third], [port]) =
+        (replicas::<3>(&fixture.secret).map(short_lived), ports());
     let successor = second.clone().listen("127.0.0.1", port).join();
     first.discovery.iter_mut().for_each(|discovery| discovery.handover = Duration::from_secs(3600));
     let voters = [first, second, third].map(|config| fixture.start(&config));
     voters.iter().for_each(|voter| voter.wait_for(|standing| *standing == Standing::Member));
-    let mut idle = connect(voters[0].node.redis_addr().expect("it has the port").port()).expect("it listens");
+    let mut idle =
+        connect(voters[0].node.redis_addr().expect("it has the port").port()).expect("it listens");
     assert_eq!(ask(&mut idle, "PING").expect("a reply"), "+PONG");
 
     voters[0].node.stop();
@@ -245,7 +258,8 @@ fn handing_over(fixture: &Fixture) {
     until("the client reads that its node serves, and ends", || {
         let Ok(status) = diskeyval_host::command::Operate::status(&client) else { return false };
         let obstacles = status.discovery.iter().flat_map(|discovery| &discovery.obstacles);
-        status.standing == Standing::Member && obstacles.eq([&format!("{} is ending", voters[0].node.id())])
+        status.standing == Standing::Member
+            && obstacles.eq([&format!("{} is ending", voters[0].node.id())])
     });
     client.end();
     let _successor = fixture.start(&successor);

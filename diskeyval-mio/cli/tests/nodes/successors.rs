@@ -14,7 +14,13 @@ impl Setup {
         let setup = Setup { dir, port };
         let node = setup.node("own");
         let mut command = diskeyval();
-        command.args(["client", "--connect", &format!("127.0.0.1:{port}"), "--certs", setup.dir.path()]);
+        command.args([
+            "client",
+            "--connect",
+            &format!("127.0.0.1:{port}"),
+            "--certs",
+            setup.dir.path(),
+        ]);
         let mut client = Node::of(&mut command);
         client.set("k", "v");
         (setup, node, client)
@@ -92,9 +98,16 @@ fn a_client_follows_a_recovery() {
     // A second voter that is lost takes the majority with it.
     let [port] = ports();
     let join = format!("n1=127.0.0.1:{}", setup.port);
-    let mut lost =
-        Node::start(&setup.dir, "n2", port, &[], &["--join", &join, "--data", &setup.dir.file("lost")]);
-    until("both vote", || node.ask(format!("reconfigure n1 n2=127.0.0.1:{port}")).starts_with("ok "));
+    let mut lost = Node::start(
+        &setup.dir,
+        "n2",
+        port,
+        &[],
+        &["--join", &join, "--data", &setup.dir.file("lost")],
+    );
+    until("both vote", || {
+        node.ask(format!("reconfigure n1 n2=127.0.0.1:{port}")).starts_with("ok ")
+    });
     lost.quits();
     node.quits();
     succeeds(&["recover", "--data", &setup.dir.file("own"), "--accept-data-loss"]);

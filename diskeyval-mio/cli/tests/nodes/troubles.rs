@@ -1,4 +1,5 @@
-//! What real nodes count, and what they take for a problem. `alerts.py` of the laboratory passes the same on to the shipped rules.
+//! What real nodes count, and what they take for a problem. `alerts.py` of the laboratory passes
+//! the same on to the shipped rules.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -24,8 +25,13 @@ fn send_and_leave(port: u16, bytes: &[u8]) {
 #[test]
 fn a_check_of_a_port_is_no_refusal_but_a_caller_without_tls_is() {
     let (dir, [own, redis]) = (Scratch::with_certs(&["n1"]), ports());
-    let mut node =
-        Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{redis}"), "--redis-tls"]);
+    let mut node = Node::start(
+        &dir,
+        "n1",
+        own,
+        &[],
+        &["--redis", &format!("127.0.0.1:{redis}"), "--redis-tls"],
+    );
     node.set("k", "v");
     for (port, refused) in [(own, 1), (redis, 2)] {
         (0..5).for_each(|_| send_and_leave(port, b""));
@@ -43,9 +49,20 @@ fn a_client_without_access_is_a_refused_handshake() {
     settle(&mut nodes);
     let (address, secret) = (format!("127.0.0.1:{}", ports[0]), dir.file("secret"));
     let is_served = |name| {
-        run(&["client", "--connect", &address, "--secret-file", &secret, "--name", name, "set", "k", "v"])
-            .status
-            .success()
+        run(&[
+            "client",
+            "--connect",
+            &address,
+            "--secret-file",
+            &secret,
+            "--name",
+            name,
+            "set",
+            "k",
+            "v",
+        ])
+        .status
+        .success()
     };
     let before = counter(&mut nodes[0], "handshakesRefused");
     assert!(is_served("app"));
@@ -77,7 +94,10 @@ fn an_unusable_file_is_a_problem_until_it_is_mended() {
                 && health.contains("a restart would fail")
         });
         assert!(node.error_with("a problem has begun").contains("machine"));
-        assert_eq!(ask(&mut connect(redis).expect("it listens"), "AUTH word").expect("a reply"), "+OK");
+        assert_eq!(
+            ask(&mut connect(redis).expect("it listens"), "AUTH word").expect("a reply"),
+            "+OK"
+        );
         fs::write(dir.file(name), content).expect("it can be written");
         until("all is well again", || node.ask("health").starts_with("healthy: "));
         node.error_with("a problem has ended");
@@ -88,9 +108,12 @@ fn an_unusable_file_is_a_problem_until_it_is_mended() {
 fn a_crash_of_the_leader_counts_as_a_failover_and_a_transfer_does_not() {
     let dir = Scratch::with_certs(&["n1", "n2", "n3"]);
     // A busy machine must not cause elections.
-    let mut nodes =
-        Vec::from(three(&dir, &["--election-timeout-ms", "2000", "--proposal-timeout-ms", "20000"]));
-    let sum = |nodes: &mut [Node], name| nodes.iter_mut().map(|node| counter(node, name)).sum::<u64>();
+    let mut nodes = Vec::from(three(
+        &dir,
+        &["--election-timeout-ms", "2000", "--proposal-timeout-ms", "20000"],
+    ));
+    let sum =
+        |nodes: &mut [Node], name| nodes.iter_mut().map(|node| counter(node, name)).sum::<u64>();
     let next = usize::from(leader_of(&mut nodes) == "n1");
     let before = [sum(&mut nodes, "leadershipsWon"), sum(&mut nodes, "failoversWon")];
     until("the leadership moves", || nodes[next].ask(format!("transfer n{}", next + 1)) == "ok");
@@ -113,9 +136,12 @@ fn a_corrupted_node_is_called_corrupted_although_it_runs() {
     assert!(node.ask("snapshot").starts_with("ok "));
     assert!(run(&["wal", "verify", &data]).status.success());
     node.quits();
-    let files = fs::read_dir(&data).expect("a directory").map(|entry| entry.expect("an entry").path());
-    let snapshot =
-        files.filter(|path| path.to_string_lossy().contains("snapshot-")).max().expect("a snapshot");
+    let files =
+        fs::read_dir(&data).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let snapshot = files
+        .filter(|path| path.to_string_lossy().contains("snapshot-"))
+        .max()
+        .expect("a snapshot");
     fs::write(snapshot, "corrupted").expect("it can be written");
 
     let node = Node::of(

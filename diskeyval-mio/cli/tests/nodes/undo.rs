@@ -19,8 +19,14 @@ fn alone() -> Node {
 fn with_jobs() -> (Node, impl Fn() -> Job) {
     let dir = Scratch::new();
     let mut node = diskeyval();
-    let mut node =
-        Node::of(node.args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    let mut node = Node::of(node.args([
+        "node",
+        "--alone",
+        "--proposal-timeout-ms",
+        "60s",
+        "--data",
+        dir.path(),
+    ]));
     node.set("other", "stays");
     (node, move || Job::at(dir.path(), "job").running())
 }
@@ -37,8 +43,13 @@ fn write(node: &mut Node, lines: &[&str]) -> String {
 
 /// Returns the lists of an answer that have keys.
 fn undo(node: &mut Node, arguments: &str) -> Value {
-    let Value::Object(fields) = node.json(&format!("undo {arguments}")) else { panic!("no object") };
-    fields.into_iter().filter(|(_, keys)| keys.as_array().is_some_and(|keys| !keys.is_empty())).collect()
+    let Value::Object(fields) = node.json(&format!("undo {arguments}")) else {
+        panic!("no object")
+    };
+    fields
+        .into_iter()
+        .filter(|(_, keys)| keys.as_array().is_some_and(|keys| !keys.is_empty()))
+        .collect()
 }
 
 #[test]
@@ -54,9 +65,14 @@ fn small_edits_of_a_large_value_leave_the_history_of_other_keys() {
     let refreshes = node.json(&format!("changes large {deleted}"));
     assert!(refreshes["updates"].is_array(), "refreshes share one value");
 
-    (0..20)
-        .for_each(|_| assert!(ask(&mut stream, "APPEND large v").is_ok_and(|reply| reply.starts_with(':'))));
-    assert_eq!(node.json(&format!("changes large {deleted}"))["gap"], true, "twenty versions do not fit");
+    (0..20).for_each(|_| {
+        assert!(ask(&mut stream, "APPEND large v").is_ok_and(|reply| reply.starts_with(':')))
+    });
+    assert_eq!(
+        node.json(&format!("changes large {deleted}"))["gap"],
+        true,
+        "twenty versions do not fit"
+    );
     assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"restored": ["p/a"]}));
 }
 
@@ -71,7 +87,10 @@ fn later_writes_stay_unless_they_are_to_be_overwritten() {
     assert_eq!(undo(&mut node, &format!("p/ {before} --dry-run")), planned);
     assert_eq!(node.ask("get p/a"), "absent");
     assert_eq!(undo(&mut node, &format!("p/ {before} {until}")), planned);
-    assert_eq!(node.json("state"), json!({"other": "stays", "p/a": "1", "p/b": "new", "p/c": "new"}));
+    assert_eq!(
+        node.json("state"),
+        json!({"other": "stays", "p/a": "1", "p/b": "new", "p/c": "new"})
+    );
     // A repetition does no harm.
     assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"writtenSince": ["p/b", "p/c"]}));
 
@@ -80,8 +99,12 @@ fn later_writes_stay_unless_they_are_to_be_overwritten() {
     undo(&mut node, &format!("p/ {before} {now} --overwrite"));
     assert_eq!(node.json("state"), json!({"other": "stays", "p/a": "1", "p/b": "2"}));
     let history = node.json("history p/b");
-    let values: Value =
-        history["values"].as_array().expect("a list").iter().map(|one| one["value"].clone()).collect();
+    let values: Value = history["values"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|one| one["value"].clone())
+        .collect();
     assert_eq!(values, json!(["2", "new", null, "2"]));
 }
 
@@ -164,7 +187,8 @@ fn a_range_with_deletions_that_no_copy_has_is_refused() {
 fn the_printed_line_works_from_the_copy_although_programs_delete_all_the_time() {
     let dir = Scratch::new();
     let mut node = durable(&dir, &["--history-bytes", "1Ki"]);
-    let ctl = |words: &[&str]| crate::common::run(["ctl", "--data", dir.path()].iter().chain(words));
+    let ctl =
+        |words: &[&str]| crate::common::run(["ctl", "--data", dir.path()].iter().chain(words));
     std::thread::scope(|scope| {
         let operator = scope.spawn(|| {
             for _ in 0..5 {
@@ -195,7 +219,10 @@ fn only_later_deletions_that_are_forgotten_need_force() {
     assert_eq!(count(&node.json(&format!("undo p/ {before} {until}")), "restored"), 66_000);
 
     let refusal = node.ask(format!("undo q/ {start} {end}"));
-    assert!(refusal.starts_with("refused: ") && refusal.contains(".jsonl, or add --force"), "{refusal}");
+    assert!(
+        refusal.starts_with("refused: ") && refusal.contains(".jsonl, or add --force"),
+        "{refusal}"
+    );
     assert_eq!(node.ask("count q/"), "count 0");
     assert_eq!(
         undo(&mut node, &format!("q/ {start} {end} --force")),
@@ -208,7 +235,8 @@ fn a_deletion_without_room_for_its_copy_is_refused() {
     let dir = Scratch::new();
     let Some(_small) = Mounted::new(dir.path().into(), "64m") else { return };
     let mut node = durable(&dir, &[]);
-    // A copy has six bytes for each of these. So it never fits, however much room the log has taken by then.
+    // A copy has six bytes for each of these. So it never fits, however much room the log has taken
+    // by then.
     (0..7).for_each(|key| node.set(&format!("other{key}"), &"\u{1}".repeat(1 << 20)));
     node.refuses("delete --prefix other", "--no-copy");
     assert_eq!(node.ask("get other"), "value stays");
@@ -226,7 +254,10 @@ fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
     until("the keys expire", || node.json("state") == json!({"other": "2"}));
 
     // Nobody misses a key that has only expired, or a lock that has come and gone.
-    assert_eq!(undo(&mut node, &format!("\"\" {before} {mistake}")), json!({"writtenSince": ["p/a"]}));
+    assert_eq!(
+        undo(&mut node, &format!("\"\" {before} {mistake}")),
+        json!({"writtenSince": ["p/a"]})
+    );
 }
 
 #[test]
@@ -240,9 +271,15 @@ fn no_key_outlives_its_ttl_and_no_lock_returns() {
 
     let now = write(&mut node, &["delete none"]);
     let undone = undo(&mut node, &format!("\"\" {before} {now} --overwrite"));
-    assert_eq!((&undone["restoredWithTtl"], &undone["expired"]), (&json!(["long"]), &json!(["short"])));
+    assert_eq!(
+        (&undone["restoredWithTtl"], &undone["expired"]),
+        (&json!(["long"]), &json!(["short"]))
+    );
     assert!(undone["leased"][0].as_str().is_some_and(|key| key.contains("job")), "{undone}");
-    assert_eq!((node.json("state"), node.json("locks")), (json!({"long": "1", "other": "stays"}), json!([])));
+    assert_eq!(
+        (node.json("state"), node.json("locks")),
+        (json!({"long": "1", "other": "stays"}), json!([]))
+    );
     let ttl: f64 = node.ask("ttl long").trim_start_matches("ttl ").parse().expect("a TTL");
     assert!((1.0..=600.1).contains(&ttl), "{ttl}");
 }
@@ -252,7 +289,9 @@ fn a_history_that_is_too_short_changes_nothing() {
     let mut node = alone();
     let before = write(&mut node, &["set p/a 1", "set p/b 2"]);
     write(&mut node, &["delete p/a"]);
-    (0..20).for_each(|key| drop(write(&mut node, &[&format!("set large{key} {}", "x".repeat(1 << 20))])));
+    (0..20).for_each(|key| {
+        drop(write(&mut node, &[&format!("set large{key} {}", "x".repeat(1 << 20))]))
+    });
     let until = write(&mut node, &["delete p/b"]);
     node.refuses(&format!("undo p/ {before}"), "so nothing was changed");
     node.refuses(&format!("undo p/ {before} {until}"), "so nothing was changed");
@@ -275,7 +314,8 @@ fn changes_and_undo_reach_behind_the_log_in_memory_also_after_a_restart() {
     let dir = Scratch::new();
     let mut node = durable(&dir, &[]);
     let before = write(&mut node, &["set p/a 1"]);
-    let position = node.json("changes p/ now 0")["position"].as_str().expect("a position").to_owned();
+    let position =
+        node.json("changes p/ now 0")["position"].as_str().expect("a position").to_owned();
     write(&mut node, &["delete p/a"]);
     write(&mut node, &[&format!("set large {}", "x".repeat(1 << 19))[..]; 14]);
 
@@ -318,7 +358,8 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
     node.refuses(&format!("undo \"\" {before} {until}"), "try `undo \"p/\" ");
     let part = node.json(&format!("undo p/ {} {until} --dry-run", before + 3));
     assert!(
-        count(&part, "deletedBefore") > 0 && count(&part, "deletedBefore") + count(&part, "restored") == 2999
+        count(&part, "deletedBefore") > 0
+            && count(&part, "deletedBefore") + count(&part, "restored") == 2999
     );
     let undone = node.json(&format!("undo p/ {before}"));
     assert_eq!(
@@ -326,11 +367,18 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
         [2999, 1, 1]
     );
     assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"writtenSince": ["p/2000"]}));
-    assert_eq!((node.ask("count p/"), node.ask("get p/2000")), ("count 3001".into(), "value new".into()));
+    assert_eq!(
+        (node.ask("count p/"), node.ask("get p/2000")),
+        ("count 3001".into(), "value new".into())
+    );
 
     write(&mut node, &["delete --prefix p/000"]);
     let again = node.json(&format!("undo p/ {before} {}", undone["revision"]));
-    assert_eq!((count(&again, "restored"), count(&again, "writtenSince")), (0, 11), "a later deletion stays");
+    assert_eq!(
+        (count(&again, "restored"), count(&again, "writtenSince")),
+        (0, 11),
+        "a later deletion stays"
+    );
 
     let before = fill(&mut node, 0);
     write(&mut node, &["delete --prefix p/ --no-copy"]);
@@ -340,21 +388,27 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
 #[test]
 fn the_next_deletion_spares_a_copy_that_is_larger_than_the_quota() {
     let dir = Scratch::new();
-    let mut node = durable(&dir, &["--history-bytes", "1Ki", "--max-value", "2Mi", "--state-bytes", "8Mi"]);
+    let mut node =
+        durable(&dir, &["--history-bytes", "1Ki", "--max-value", "2Mi", "--state-bytes", "8Mi"]);
     // Each of these bytes takes six in a copy.
     let set = |key: &str| format!("set {key} {}", "\x01".repeat(800_000));
     let before = write(&mut node, &[&set("p/a"), &set("p/b"), "set q/a 1"]);
     write(&mut node, &["delete --prefix p/", "delete --prefix q/"]);
-    assert_eq!(std::fs::read_dir(dir.file("deleted")).expect("the copies").count(), 2, "after {before}");
+    assert_eq!(
+        std::fs::read_dir(dir.file("deleted")).expect("the copies").count(),
+        2,
+        "after {before}"
+    );
 }
 
 #[test]
 fn help_and_manual_make_the_same_promise() {
-    let words =
-        |text: &str| text.split_whitespace().filter(|word| *word != ">").collect::<Vec<_>>().join(" ");
+    let words = |text: &str| {
+        text.split_whitespace().filter(|word| *word != ">").collect::<Vec<_>>().join(" ")
+    };
     let help = words(&text(&run(&["ctl", "undo", "--help"]).stdout));
-    let promise =
-        &help[help.find("`undo PREFIX").expect("a promise")..help.find(" --dry-run shows").expect("an end")];
+    let promise = &help[help.find("`undo PREFIX").expect("a promise")
+        ..help.find(" --dry-run shows").expect("an end")];
     assert_eq!(promise.matches('.').count(), 2);
     assert!(words(include_str!("../../../../docs/src/runbooks.md")).contains(promise), "{promise}");
 }
@@ -362,10 +416,15 @@ fn help_and_manual_make_the_same_promise() {
 #[test]
 fn a_deletion_without_a_copy_warns_beforehand() {
     let dir = Scratch::new();
-    let mut node = Node::of(diskeyval().args(["node", "--alone", "--control", &dir.file("socket")]));
+    let mut node =
+        Node::of(diskeyval().args(["node", "--alone", "--control", &dir.file("socket")]));
     node.set("p/a", "1");
-    let done = run(&["ctl", "--control", &dir.file("socket"), "delete", "--prefix", "p/", "--dry-run"]);
-    assert!(text(&done.stdout) == "count 1\n" && text(&done.stderr).contains("no safety copy"), "{done:?}");
+    let done =
+        run(&["ctl", "--control", &dir.file("socket"), "delete", "--prefix", "p/", "--dry-run"]);
+    assert!(
+        text(&done.stdout) == "count 1\n" && text(&done.stderr).contains("no safety copy"),
+        "{done:?}"
+    );
 }
 
 #[test]

@@ -42,7 +42,8 @@ fn no_message_gets_into_a_file_that_shares_its_stream_with_stderr() {
             ("ctl get --raw k", r#"test "$(cat file)" = v"#),
             ("secret", "test $(wc -l < file) = 1"),
         ] {
-            let done = shell(&dir, &format!("{start}; rm -f file; $0 {command} {to_file}; {check}"));
+            let done =
+                shell(&dir, &format!("{start}; rm -f file; $0 {command} {to_file}; {check}"));
             assert!(done.status.success(), "{command} {to_file}: {done:?}");
         }
     }
@@ -56,11 +57,15 @@ fn no_message_gets_into_a_file_that_shares_its_stream_with_stderr() {
 fn bytes_after_a_backup_are_refused_with_the_length_that_mends_it() {
     let dir = scratch();
     let _node = serving(&dir);
-    assert!(shell(&dir, "$0 ctl backup whole && { cat whole; echo ok 7; } > longer").status.success());
+    assert!(
+        shell(&dir, "$0 ctl backup whole && { cat whole; echo ok 7; } > longer").status.success()
+    );
     let length = fs::metadata(dir.file("whole")).expect("a backup").len();
-    for command in
-        ["backup verify longer", "backup export longer k", "restore --from longer --id n1 --data new"]
-    {
+    for command in [
+        "backup verify longer",
+        "backup export longer k",
+        "restore --from longer --id n1 --data new",
+    ] {
         let done = shell(&dir, &format!("$0 {command}"));
         assert!(
             !done.status.success() && text(&done.stderr).contains(&format!("`head -c {length}`")),
@@ -92,13 +97,20 @@ fn quit_ends_only_the_caller_and_shutdown_the_node() {
         &["--voters", "1", "--allow-client", "admin", "--control", &dir.file("socket")],
     );
     node.set("k", "v");
-    for caller in
-        ["ctl --control socket".to_owned(), format!("client --connect 127.0.0.1:{port} --secret-file secret")]
-    {
+    for caller in [
+        "ctl --control socket".to_owned(),
+        format!("client --connect 127.0.0.1:{port} --secret-file secret"),
+    ] {
         let done = shell(&dir, &format!("printf 'get k\\nquit\\nset k w\\n' | $0 {caller}"));
-        assert!(done.status.success() && done.stderr.is_empty() && done.stdout == b"value v\n", "{done:?}");
+        assert!(
+            done.status.success() && done.stderr.is_empty() && done.stdout == b"value v\n",
+            "{done:?}"
+        );
         let done = shell(&dir, &format!("$0 {caller} quit"));
-        assert!(done.status.code() == Some(2) && text(&done.stdout).contains("`ctl shutdown`"), "{done:?}");
+        assert!(
+            done.status.code() == Some(2) && text(&done.stdout).contains("`ctl shutdown`"),
+            "{done:?}"
+        );
         assert_eq!(node.ask("get k"), "value v");
     }
     assert_eq!(text(&shell(&dir, "echo shutdown | $0 ctl --control socket").stdout), "bye\n");
@@ -150,9 +162,11 @@ fn no_listing_or_message_has_a_character_that_reorders_text() {
         commands.into_iter().flat_map(|command| [(command, "always"), (command, "never")])
     {
         let said = text(
-            &shell(&dir, &format!("$0 ctl --pretty {pretty} {} 2>&1", command.replace('K', key))).stdout,
+            &shell(&dir, &format!("$0 ctl --pretty {pretty} {} 2>&1", command.replace('K', key)))
+                .stdout,
         );
-        let is_escaped = [r"\xe2\x80\xae", r"\u202e", r"\u{202e}"].iter().any(|form| said.contains(form));
+        let is_escaped =
+            [r"\xe2\x80\xae", r"\u202e", r"\u{202e}"].iter().any(|form| said.contains(form));
         assert!(is_escaped && !said.contains('\u{202e}'), "{command}: {said}");
     }
     assert_eq!(text(&shell(&dir, &format!("$0 ctl get --raw {key}")).stdout), key);

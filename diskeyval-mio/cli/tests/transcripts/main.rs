@@ -1,4 +1,5 @@
-//! Types the transcripts of the manual at real nodes. These tests run only by name: `cargo test-all --test transcripts`.
+//! Types the transcripts of the manual at real nodes. These tests run only by name:
+//! `cargo test-all --test transcripts`.
 #![cfg(unix)]
 
 #[path = "../common/mod.rs"]

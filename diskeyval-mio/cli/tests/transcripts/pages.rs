@@ -1,5 +1,5 @@
-//! Runs every `console` block of the README and the manual, and compares the output. Each page has a shell and a new `diskeyval dev`.
-//! `runbooks.rs` sets the scene for the runbooks.
+//! Runs every `console` block of the README and the manual, and compares the output. Each page has
+//! a shell and a new `diskeyval dev`. `runbooks.rs` sets the scene for the runbooks.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,11 +13,14 @@ use crate::reader::{Reader, steps};
 #[test]
 fn the_transcripts_of_the_manual_are_true() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let manual =
-        fs::read_dir(root.join("docs/src")).expect("the manual").map(|entry| entry.expect("an entry").path());
+    let manual = fs::read_dir(root.join("docs/src"))
+        .expect("the manual")
+        .map(|entry| entry.expect("an entry").path());
     let is_page = |path: &PathBuf| {
         path.extension().is_some_and(|ending| ending == "md")
-            && !["runbooks.md", "clients.md", "membership.md"].iter().any(|page| path.ends_with(page))
+            && !["runbooks.md", "clients.md", "membership.md"]
+                .iter()
+                .any(|page| path.ends_with(page))
     };
     let mut count = 0;
     for path in manual.filter(is_page).chain([root.join("README.md")]) {
@@ -37,15 +40,19 @@ fn the_transcripts_of_the_manual_are_true() {
 #[test]
 fn a_cluster_with_a_secret_lets_a_client_in() {
     let (dir, [port]) = (scratch(), ports());
-    let page = include_str!("../../../../docs/src/clients.md").replace(":8050", &format!(":{port}"));
+    let page =
+        include_str!("../../../../docs/src/clients.md").replace(":8050", &format!(":{port}"));
     let rule = page
         .split([' ', '\n'])
         .find(|word| word.starts_with("--allow-client=app="))
         .expect("the rule for locks");
-    let rules =
-        text(&Command::new("bash").args(["-c", &format!("echo {rule}")]).output().expect("bash").stdout);
-    let options: Vec<&str> =
-        ["--voters", "1", "--allow-client", "web"].into_iter().chain(rules.split_whitespace()).collect();
+    let rules = text(
+        &Command::new("bash").args(["-c", &format!("echo {rule}")]).output().expect("bash").stdout,
+    );
+    let options: Vec<&str> = ["--voters", "1", "--allow-client", "web"]
+        .into_iter()
+        .chain(rules.split_whitespace())
+        .collect();
     let mut node = replica(&dir, &[port], port, &options);
     node.set("serves", "yes");
     Reader::new("clients.md", &page, Command::new("sh").current_dir(dir.path())).follow_all();
@@ -53,7 +60,8 @@ fn a_cluster_with_a_secret_lets_a_client_in() {
 
 #[test]
 fn a_fixed_member_is_added_and_removed() {
-    /// The directory of the node that the page starts. After a failure, that node would outlive its shell.
+    /// The directory of the node that the page starts. After a failure, that node would outlive its
+    /// shell.
     struct Started(String);
 
     impl Drop for Started {

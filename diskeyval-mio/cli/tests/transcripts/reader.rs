@@ -1,6 +1,7 @@
 //! Types the `console` blocks of a page into a shell, and compares the output.
 //!
-//! Revisions, terms, ports, times and sizes may differ from those on the page; `…` stands for any text.
+//! Revisions, terms, ports, times and sizes may differ from those on the page; `…` stands for any
+//! text.
 
 use std::collections::VecDeque;
 use std::env;
@@ -16,7 +17,8 @@ const END: &str = "-- end of output --";
 /// Returns each command with its output.
 pub(crate) fn steps(page: &str) -> VecDeque<(String, Vec<String>)> {
     let mut steps: VecDeque<(String, Vec<String>)> = VecDeque::new();
-    let blocks = page.split("```console\n").skip(1).map(|rest| rest.split_once("```").expect("an end").0);
+    let blocks =
+        page.split("```console\n").skip(1).map(|rest| rest.split_once("```").expect("an end").0);
     for line in blocks.flat_map(|block| block.trim_end().lines()) {
         match line.trim_start().strip_prefix("$ ") {
             Some(command) => steps.push_back((command.to_owned(), Vec::new())),
@@ -57,8 +59,9 @@ impl Reader {
     pub(crate) fn follow(&mut self) {
         let (command, expected) = self.steps.pop_front().expect("another command");
         // These only look, and what they show takes a moment to come about.
-        let is_repeated =
-            [" status", " health", "ctl locks", "n2\" get"].iter().any(|part| command.contains(part));
+        let is_repeated = [" status", " health", "ctl locks", "n2\" get"]
+            .iter()
+            .any(|part| command.contains(part));
         let end = Instant::now() + PATIENCE;
         let output = loop {
             let output = if command == "diskeyval dev" {
@@ -125,7 +128,9 @@ fn generalized(line: &str) -> String {
             Some((_, name)) => name.trim_start_matches(char::is_alphanumeric).to_owned(),
             None if is_exact => (*word).to_owned(),
             None if matches!(bare, "bytes" | "KiB" | "MiB" | "GiB") => "unit".to_owned(),
-            None if bare.len() == 32 && bare.bytes().all(|byte| byte.is_ascii_hexdigit()) => "id".to_owned(),
+            None if bare.len() == 32 && bare.bytes().all(|byte| byte.is_ascii_hexdigit()) => {
+                "id".to_owned()
+            }
             None if words[0] == "Secrets:" && place + 1 == words.len() => "fingerprint".to_owned(),
             None if bare.len() == 14 && bare.starts_with("n-") => "node".to_owned(),
             None => {

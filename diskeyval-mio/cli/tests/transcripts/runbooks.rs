@@ -1,4 +1,5 @@
-//! Incidents of three replicas with discovery. The commands that solve them are read from the manual's runbooks.
+//! Incidents of three replicas with discovery. The commands that solve them are read from the
+//! manual's runbooks.
 
 mod moves;
 mod with_observers;
@@ -41,7 +42,8 @@ impl Fleet {
     }
 
     fn with(more: &'static [&'static str]) -> Fleet {
-        let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more };
+        let mut fleet =
+            Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more };
         fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
         assert_eq!(fleet.ctl(0, &["init"]), "ok\n");
         settle(&mut fleet.nodes);
@@ -98,9 +100,11 @@ impl Fleet {
 
     /// Gives the first `count` settings a value. Returns all settings.
     fn configure(&self, count: usize, value: &str) -> String {
-        let line =
-            |number| format!("{{\"key\":\"config/app/{number:03}\",\"value\":\"{value} {number}\"}}\n");
-        fs::write(self.dir.file("settings"), (0..count).map(line).collect::<String>()).expect("a file");
+        let line = |number| {
+            format!("{{\"key\":\"config/app/{number:03}\",\"value\":\"{value} {number}\"}}\n")
+        };
+        fs::write(self.dir.file("settings"), (0..count).map(line).collect::<String>())
+            .expect("a file");
         self.ctl(0, &["import", &self.dir.file("settings")]);
         self.ctl(0, &["export", "config/"])
     }
@@ -151,12 +155,14 @@ fn small_keys_of_one_writer_fill_the_quota() {
     // The largest keys are innocent.
     for number in 0..16 {
         until("a page is set", || {
-            ask(&mut web, &format!("SET pages/{number} {}", "x".repeat(4000))).expect("a reply") == "+OK"
+            ask(&mut web, &format!("SET pages/{number} {}", "x".repeat(4000))).expect("a reply")
+                == "+OK"
         });
     }
     let is_refused = |round: &usize| {
-        let pairs: String =
-            (0..100).map(|number| format!(" sent:{} {}", round * 100 + number, "y".repeat(60))).collect();
+        let pairs: String = (0..100)
+            .map(|number| format!(" sent:{} {}", round * 100 + number, "y".repeat(60)))
+            .collect();
         ask(&mut mailer, &format!("MSET{pairs}")).expect("a reply").starts_with("-OOM")
     };
     assert!((0..1000).find(is_refused).is_some());
@@ -212,8 +218,9 @@ fn all_replicas_are_lost() {
 #[test]
 fn all_replicas_are_lost_without_a_backup() {
     let mut fleet = Fleet::start();
-    let revision =
-        |fleet: &Fleet| fleet.ctl(0, &["set", "k", "v"])[3..].trim_end().parse::<u64>().expect("a revision");
+    let revision = |fleet: &Fleet| {
+        fleet.ctl(0, &["set", "k", "v"])[3..].trim_end().parse::<u64>().expect("a revision")
+    };
     fleet.configure(320, "blue");
     let before = revision(&fleet);
     fleet.lose_all();
@@ -223,11 +230,18 @@ fn all_replicas_are_lost_without_a_backup() {
 
 #[test]
 fn a_node_that_ran_alone_grows_into_three_replicas() {
-    let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more: &[] };
+    let mut fleet =
+        Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more: &[] };
     let alone = fleet.dir.file("alone");
     let start_alone = || {
-        let mut node =
-            Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", &alone]));
+        let mut node = Node::of(diskeyval().args([
+            "node",
+            "--alone",
+            "--proposal-timeout-ms",
+            "60s",
+            "--data",
+            &alone,
+        ]));
         node.set("greeting", "hello");
         node
     };
@@ -258,12 +272,14 @@ fn a_bad_deploy_is_taken_back_without_the_good_writes() {
         answer.trim_start_matches("ok ").trim_end().parse::<u64>().expect("a revision")
     };
     set(300, "before");
-    let [first, _, _, last] =
-        [(1, "broken"), (2, "broken"), (17, "during"), (3, "broken")].map(|(key, value)| set(key, value));
+    let [first, _, _, last] = [(1, "broken"), (2, "broken"), (17, "during"), (3, "broken")]
+        .map(|(key, value)| set(key, value));
     set(2, "repaired");
     set(301, "after");
-    let expected =
-        fleet.ctl(0, &["export", "config/"]).replacen("broken", "blue 1", 1).replacen("broken", "blue 3", 1);
+    let expected = fleet
+        .ctl(0, &["export", "config/"])
+        .replacen("broken", "blue 1", 1)
+        .replacen("broken", "blue 3", 1);
     (0..3).for_each(|_| fleet.nodes[0].set("traffic", &"x".repeat(100_000)));
 
     let mut runbook = fleet.runbook("Undo a bad deploy");
@@ -279,7 +295,8 @@ fn volumes_are_mounted_after_the_start() {
     // A rename hides a directory as a mount does, and needs no root.
     let rename = |fleet: &Fleet, from: &str, to: &str| {
         let path = |name: &str, which: usize| fleet.dir.file(&format!("{name}-{which}"));
-        (0..3).for_each(|which| fs::rename(path(from, which), path(to, which)).expect("a directory"));
+        (0..3)
+            .for_each(|which| fs::rename(path(from, which), path(to, which)).expect("a directory"));
     };
     let files = |fleet: &Fleet| {
         text(&Command::new("ls").args(["-lR", &fleet.data(0)]).output().expect("it runs").stdout)
@@ -297,7 +314,9 @@ fn volumes_are_mounted_after_the_start() {
 
     for node in &mut fleet.nodes {
         node.error_with("no longer leads to the directory");
-        until("health names the path", || node.ask("health").contains("no longer leads to the directory"));
+        until("health names the path", || {
+            node.ask("health").contains("no longer leads to the directory")
+        });
         node.set("new/key", "lies below the mount");
         for line in ["delete --prefix new/", "snapshot"] {
             until(line, || node.ask(line).starts_with("ok "));

@@ -1,12 +1,12 @@
 //! Compares the events that nodes reported with each other and with the answers to clients.
 //!
-//! A stream may begin late (its node joined late, or the recording began late) and end early (the node was
-//! disconnected, or the recording ended). So a change is missing in a stream only if its revision is strictly
-//! between the lowest and the highest revision of that stream. Keys that one batch has changed share a revision.
-//! The revision of a write is known if its answer
-//! or an event of its value names it. Otherwise it is known to be between two others: the store orders all
-//! writes in one log, so a write has a higher revision than every write that was answered before its call,
-//! and a lower one than every write that was called after its answer.
+//! A stream may begin late (its node joined late, or the recording began late) and end early (the
+//! node was disconnected, or the recording ended). So a change is missing in a stream only if its
+//! revision is strictly between the lowest and the highest revision of that stream. Keys that one
+//! batch has changed share a revision. The revision of a write is known if its answer or an event
+//! of its value names it. Otherwise it is known to be between two others: the store orders all
+//! writes in one log, so a write has a higher revision than every write that was answered before
+//! its call, and a lower one than every write that was called after its answer.
 //!
 //! The times of events are not checked: an event may be recorded long after it was reported.
 
@@ -52,7 +52,8 @@ struct Stream<'h> {
 }
 
 impl Stream<'_> {
-    /// Returns whether the revision is there as a whole. The first and the last one may have been cut.
+    /// Returns whether the revision is there as a whole. The first and the last one may have been
+    /// cut.
     fn has_all_of(&self, revision: u64) -> bool {
         self.revisions.first().is_some_and(|&first| first < revision)
             && self.revisions.last().is_some_and(|&last| revision < last)
@@ -77,7 +78,11 @@ impl<'h> Told<'h> {
             stream.changes.insert((*revision, key.as_str()));
             changes.entry((*revision, key.as_str())).or_insert(at);
             if let Some(value) = value {
-                values.entry((key.as_str(), value.as_str())).or_default().entry(*revision).or_insert(at);
+                values
+                    .entry((key.as_str(), value.as_str()))
+                    .or_default()
+                    .entry(*revision)
+                    .or_insert(at);
             }
         }
         Told { streams, changes, values }
@@ -88,12 +93,14 @@ impl<'h> Told<'h> {
         let operation = index.operation(at);
         operation.revision_written().or_else(|| {
             let (key, value) = (operation.key.as_str(), operation.writes()?);
-            let revisions = self.values.get(&(key, value)).filter(|revisions| revisions.len() == 1)?;
+            let revisions =
+                self.values.get(&(key, value)).filter(|revisions| revisions.len() == 1)?;
             (index.only_writer(key, value) == Some(at)).then_some(*revisions.first_key_value()?.0)
         })
     }
 
-    /// Returns the names of the nodes whose streams include the revision of a change, but not the change.
+    /// Returns the names of the nodes whose streams include the revision of a change, but not the
+    /// change.
     fn nodes_without(&self, change: Change<'_>) -> Option<String> {
         self.nodes(|stream| stream.has_all_of(change.0) && !stream.changes.contains(&change))
     }
@@ -122,7 +129,8 @@ fn order_in_streams(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violatio
                 continue;
             }
             let what = if is_twice { "twice" } else { "after a higher one" };
-            let detail = format!("node {} reported revision {} {what}", Quoted(node), after.revision);
+            let detail =
+                format!("node {} reported revision {} {what}", Quoted(node), after.revision);
             let draft = index.violation(Rule::EventOrder, &after.key, detail);
             found.push(draft.event(pair[0]).event(pair[1]).done());
         }
@@ -142,8 +150,8 @@ fn agreement(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
     }
 }
 
-/// A reported value was written by a write that was not refused, and took effect no more often than it was
-/// written.
+/// A reported value was written by a write that was not refused, and took effect no more often than
+/// it was written.
 fn origins(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
     for (&(key, value), revisions) in &told.values {
         let shown = Quoted(value);
@@ -154,15 +162,17 @@ fn origins(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
                 found.push(index.violation(Rule::PhantomEvent, key, detail).event(first).done());
             }
             Origin::Refused(writer) => {
-                let detail = format!("{shown} was reported, but its write was said to have no effect");
+                let detail =
+                    format!("{shown} was reported, but its write was said to have no effect");
                 let draft = index.violation(Rule::RefusedSeen, key, detail);
                 found.push(draft.operation(writer).event(first).done());
             }
             Origin::Writers(writers) => {
                 let (writes, effects) = (index.possible_writers(key, value), revisions.len());
                 if effects > writes {
-                    let detail =
-                        format!("{shown} was written {writes} times, but took effect {effects} times");
+                    let detail = format!(
+                        "{shown} was written {writes} times, but took effect {effects} times"
+                    );
                     let draft = index.violation(Rule::DuplicatedWrite, key, detail);
                     let draft = writers.iter().fold(draft, |draft, &at| draft.operation(at));
                     found.push(revisions.values().fold(draft, |draft, &at| draft.event(at)).done());
@@ -186,14 +196,16 @@ fn answers(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
         let there = there.filter(|&event| index.event(event).value.as_deref() != value);
         let elsewhere = || {
             let revisions = told.values.get(&(key, value?))?;
-            let is_elsewhere = !revisions.contains_key(&revision) && index.only_writer(key, value?).is_some();
+            let is_elsewhere =
+                !revisions.contains_key(&revision) && index.only_writer(key, value?).is_some();
             revisions.values().next().copied().filter(|_| is_elsewhere)
         };
         if let Some(other) = there.or_else(elsewhere) {
             let event = index.event(other);
             let (answered, reported) = (OrAbsent(value), OrAbsent(event.value.as_deref()));
             let detail = format!(
-                "a client was told of {answered} at revision {revision}, a node reported {reported} at {}",
+                "a client was told of {answered} at revision {revision}, a node reported \
+                 {reported} at {}",
                 event.revision
             );
             let draft = index.violation(Rule::RevisionMismatch, key, detail);
@@ -204,7 +216,8 @@ fn answers(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
 
 /// A change that one node reports is reported by every node whose stream includes its revision.
 fn missed_changes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
-    let written = |at| Some(((index.operation(at).revision_written()?, &index.operation(at).key[..]), at));
+    let written =
+        |at| Some(((index.operation(at).revision_written()?, &index.operation(at).key[..]), at));
     let answered: BTreeMap<Change<'_>, usize> =
         (0..index.history.operations().len()).filter_map(written).collect();
     for (&change, &at) in &told.changes {
@@ -228,7 +241,8 @@ fn missed_changes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>
 /// A write that was answered is reported by every node whose stream includes it.
 fn unreported_writes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
     let bounds = Bounds::new(index, told);
-    let has_batches = told.changes.keys().zip(told.changes.keys().skip(1)).any(|(one, next)| one.0 == next.0);
+    let has_batches =
+        told.changes.keys().zip(told.changes.keys().skip(1)).any(|(one, next)| one.0 == next.0);
     for at in 0..index.history.operations().len() {
         let operation = index.operation(at);
         if operation.effect() != Effect::Certain {
@@ -256,7 +270,8 @@ fn unreported_writes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violati
     }
 }
 
-/// Whether another write of the same key can have been in the same batch. Then only the last one is reported.
+/// Whether another write of the same key can have been in the same batch. Then only the last one is
+/// reported.
 fn may_be_overwritten(index: &Index<'_>, at: usize) -> bool {
     let write = index.operation(at);
     index.keys[write.key.as_str()].iter().filter(|other| **other != at).any(|other| {
@@ -278,7 +293,8 @@ struct Bounds {
 impl Bounds {
     fn new(index: &Index<'_>, told: &Told<'_>) -> Bounds {
         let known = |at| Some((index.operation(at), told.revision_of(index, at)?));
-        let known: Vec<(&Operation, u64)> = (0..index.history.operations().len()).filter_map(known).collect();
+        let known: Vec<(&Operation, u64)> =
+            (0..index.history.operations().len()).filter_map(known).collect();
 
         let answer = |&(operation, revision): &(&Operation, u64)| {
             Some((operation.returned.filter(|_| operation.effect() == Effect::Certain)?, revision))

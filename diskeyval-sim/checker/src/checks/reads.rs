@@ -36,23 +36,35 @@ fn impossible_value(index: &Index<'_>, at: usize) -> Option<Violation> {
         }
         Origin::Refused(writer) => {
             let detail = format!("{shown} was read, but its write was said to have no effect");
-            Some(index.violation(Rule::RefusedSeen, key, detail).operation(writer).operation(at).done())
+            Some(
+                index
+                    .violation(Rule::RefusedSeen, key, detail)
+                    .operation(writer)
+                    .operation(at)
+                    .done(),
+            )
         }
         Origin::Writers(writers) => {
-            let may = |&writer: &usize| writer != at && index.operation(writer).effect() != Effect::None;
-            let first =
-                writers.iter().copied().filter(may).min_by_key(|&writer| index.operation(writer).call)?;
+            let may =
+                |&writer: &usize| writer != at && index.operation(writer).effect() != Effect::None;
+            let first = writers
+                .iter()
+                .copied()
+                .filter(may)
+                .min_by_key(|&writer| index.operation(writer).call)?;
             if index.operation(first).call <= operation.returned? {
                 return None;
             }
             let detail = format!("{shown} was read before its write was called");
-            Some(index.violation(Rule::EarlyRead, key, detail).operation(at).operation(first).done())
+            Some(
+                index.violation(Rule::EarlyRead, key, detail).operation(at).operation(first).done(),
+            )
         }
     }
 }
 
-/// Checks that an operation on a key that begins after another one returned has no lower revision, and a
-/// write a higher one.
+/// Checks that an operation on a key that begins after another one returned has no lower revision,
+/// and a write a higher one.
 fn revisions_in_time(
     index: &Index<'_>,
     operations: &[usize],
@@ -63,7 +75,8 @@ fn revisions_in_time(
         let operation = index.operation(at);
         operation.revision_written().or(operation.revision_read())
     };
-    let mut called: Vec<usize> = operations.iter().copied().filter(|&at| revision(at).is_some()).collect();
+    let mut called: Vec<usize> =
+        operations.iter().copied().filter(|&at| revision(at).is_some()).collect();
     called.sort_by_key(|&at| (index.operation(at).call, at));
     let mut returned = called.clone();
     returned.retain(|&at| index.operation(at).returned.is_some());
@@ -73,7 +86,8 @@ fn revisions_in_time(
     let mut newest: Option<usize> = None;
     for at in called {
         let operation = index.operation(at);
-        let is_earlier = |earlier: &usize| index.operation(*earlier).returned < Some(operation.call);
+        let is_earlier =
+            |earlier: &usize| index.operation(*earlier).returned < Some(operation.call);
         while let Some(earlier) = returned.next_if(is_earlier) {
             // A read that is itself a violation is not compared with others.
             let is_newer = newest.is_none_or(|newest| revision(newest) < revision(earlier));
@@ -84,19 +98,26 @@ fn revisions_in_time(
         let Some(newest) = newest else { continue };
         let (now, before) = (revision(at).unwrap_or(0), revision(newest).unwrap_or(0));
         let (rule, detail) = if operation.effect() == Effect::Certain && now <= before {
-            let detail = format!("revision {now} was written after revision {before} was there already");
+            let detail =
+                format!("revision {now} was written after revision {before} was there already");
             (Rule::RevisionOrder, detail)
         } else if operation.revision_read().is_some() && now < before && !settled.contains(&at) {
             settled.insert(at);
-            (Rule::StaleRead, format!("revision {now} was read after revision {before} was there already"))
+            (
+                Rule::StaleRead,
+                format!("revision {now} was read after revision {before} was there already"),
+            )
         } else {
             continue;
         };
-        found.push(index.violation(rule, &operation.key, detail).operation(newest).operation(at).done());
+        found.push(
+            index.violation(rule, &operation.key, detail).operation(newest).operation(at).done(),
+        );
     }
 }
 
-/// Checks that a value has one revision: the one that its write was given, and that every read of it returns.
+/// Checks that a value has one revision: the one that its write was given, and that every read of
+/// it returns.
 fn revisions_of_values(index: &Index<'_>, found: &mut Vec<Violation>) {
     // By key and value: one read for each revision.
     let mut read = BTreeMap::<(&str, &str), BTreeMap<u64, usize>>::new();
@@ -119,7 +140,8 @@ fn revisions_of_values(index: &Index<'_>, found: &mut Vec<Violation>) {
         if let (Some((&revision, &at)), Some(written)) = (reads.first_key_value(), written)
             && revision != written
         {
-            let detail = format!("{shown} was written at revision {written}, but read at {revision}");
+            let detail =
+                format!("{shown} was written at revision {written}, but read at {revision}");
             let draft = index.violation(Rule::RevisionMismatch, key, detail);
             found.push(draft.operation(writer).operation(at).done());
         }

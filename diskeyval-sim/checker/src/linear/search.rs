@@ -1,24 +1,28 @@
 //! Searches for an order of the operations that explains all answers.
 //!
-//! This is the algorithm of Wing and Gong with Lowe's memoization. It is a depth-first search that places one
-//! operation after the other. An operation can come next if no other unplaced one returned before its call. A
-//! set of placed operations that was reached before with the same register value is not searched again. Sets
-//! are compared by 128-bit fingerprints. There is no recursion, and a budget of steps limits time and memory.
+//! This is the algorithm of Wing and Gong with Lowe's memoization. It is a depth-first search that
+//! places one operation after the other. An operation can come next if no other unplaced one
+//! returned before its call. A set of placed operations that was reached before with the same
+//! register value is not searched again. Sets are compared by 128-bit fingerprints. There is no
+//! recursion, and a budget of steps limits time and memory.
 //!
 //! These rules limit the search. Each comes with the reason why no explanation is missed:
 //!
-//! - **Operations that only observe are placed as soon as they fit.** They change nothing, so in any complete
-//!   order they can be moved to this point.
-//! - **Operations with an unknown outcome are placed only if another one would not fit without them.** In a
-//!   complete order, such an operation can be left out if it is followed by an overwrite. If it is followed
-//!   by something that fits without it, it can be left out or moved after that. What remains are chains
-//!   `u1 .. uk x`: `x` must be placed, fits after `uk`, and not before `u1`. A chain is one move, found
-//!   backwards from the value that `x` requires.
-//! - **Equal operations are placed in a fixed order.** Of operations with the same effect and answer that are
-//!   all possible now, the one that returned first goes first; of equal operations with an unknown outcome,
-//!   the one that was called first. In any complete order, two of them can be exchanged to get this one.
-//! - **All values that no operation requires count as one value**, which makes many more operations equal.
-//! - **A value is not overwritten if another operation still requires it and nothing can restore it.**
+//! - **Operations that only observe are placed as soon as they fit.** They change nothing, so in
+//!   any complete order they can be moved to this point.
+//! - **Operations with an unknown outcome are placed only if another one would not fit without
+//!   them.** In a complete order, such an operation can be left out if it is followed by an
+//!   overwrite. If it is followed by something that fits without it, it can be left out or moved
+//!   after that. What remains are chains `u1 .. uk x`: `x` must be placed, fits after `uk`, and not
+//!   before `u1`. A chain is one move, found backwards from the value that `x` requires.
+//! - **Equal operations are placed in a fixed order.** Of operations with the same effect and
+//!   answer that are all possible now, the one that returned first goes first; of equal operations
+//!   with an unknown outcome, the one that was called first. In any complete order, two of them can
+//!   be exchanged to get this one.
+//! - **All values that no operation requires count as one value**, which makes many more operations
+//!   equal.
+//! - **A value is not overwritten if another operation still requires it and nothing can restore
+//!   it.**
 
 use std::collections::HashSet;
 use std::hash::{BuildHasherDefault, Hasher};
@@ -37,7 +41,8 @@ pub(super) enum Found {
     Nothing,
 }
 
-/// Searches for an order that explains the steps. Subtracts the steps that it takes from the budget.
+/// Searches for an order that explains the steps. Subtracts the steps that it takes from the
+/// budget.
 pub(super) fn search(steps: &[Step], budget: &mut u64) -> Found {
     match Search::new(steps) {
         Some(mut search) => search.run(budget),
@@ -48,8 +53,8 @@ pub(super) fn search(steps: &[Step], budget: &mut u64) -> Found {
 struct Search {
     /// The steps that must be placed, by time of call.
     musts: Vec<Step>,
-    /// The unplaced ones, as a linked list: `links[i]` are the neighbours of `i`, with `musts.len()` as the
-    /// head.
+    /// The unplaced ones, as a linked list: `links[i]` are the neighbours of `i`, with
+    /// `musts.len()` as the head.
     links: Vec<Neighbours>,
     left: usize,
     /// The steps that may be placed or left out.
@@ -115,7 +120,10 @@ impl Search {
         let values = steps.iter().map(|step| highest(step.kind)).max().unwrap_or(JUNK) as usize + 1;
 
         let mut named = vec![false; values];
-        steps.iter().filter_map(|step| step.kind.names()).for_each(|value| named[value as usize] = true);
+        steps
+            .iter()
+            .filter_map(|step| step.kind.names())
+            .for_each(|value| named[value as usize] = true);
         named[ABSENT as usize] = true;
         let plain = |value: Value| if named[value as usize] { value } else { JUNK };
         let simplify = |step: &Step| {
@@ -124,7 +132,9 @@ impl Search {
                 Kind::Cas { expect, swapped: Some(false), .. } => {
                     Kind::Cas { expect, value: JUNK, swapped: Some(false) }
                 }
-                Kind::Cas { expect, value, swapped } => Kind::Cas { expect, value: plain(value), swapped },
+                Kind::Cas { expect, value, swapped } => {
+                    Kind::Cas { expect, value: plain(value), swapped }
+                }
                 kind => kind,
             };
             Step { kind, ..*step }
@@ -141,7 +151,8 @@ impl Search {
             step.kind.wants().into_iter().for_each(|value| wanted[value as usize] += 1);
             step.kind.target().into_iter().for_each(|value| offered[value as usize] += 1);
         }
-        let is_lost = |value: usize| value != ABSENT as usize && wanted[value] > 0 && offered[value] == 0;
+        let is_lost =
+            |value: usize| value != ABSENT as usize && wanted[value] > 0 && offered[value] == 0;
         if (0..values).any(is_lost) || zones::contradict(&musts, &mays, &offered) {
             return None;
         }
@@ -199,7 +210,8 @@ impl Search {
             if self.seen.insert(self.fingerprint ^ chance(Kin::Register, self.state, 0)) {
                 self.find_moves(horizon, budget);
             }
-            // Continues with the next move, from here or from the last branching point that has one left.
+            // Continues with the next move, from here or from the last branching point that has one
+            // left.
             loop {
                 if *budget == 0 {
                     return Found::Nothing;
@@ -221,8 +233,8 @@ impl Search {
         }
     }
 
-    /// Places every step that only observes and fits. Returns the time at which the first of the remaining
-    /// steps returns.
+    /// Places every step that only observes and fits. Returns the time at which the first of the
+    /// remaining steps returns.
     fn place_what_fits(&mut self) -> u64 {
         loop {
             let (mut horizon, mut placed) = (u64::MAX, false);
@@ -246,8 +258,8 @@ impl Search {
         }
     }
 
-    /// Lists what can be placed next: first what fits directly, then what fits after steps with an unknown
-    /// outcome.
+    /// Lists what can be placed next: first what fits directly, then what fits after steps with an
+    /// unknown outcome.
     fn find_moves(&mut self, horizon: u64, budget: &mut u64) {
         let mut candidates = Vec::new();
         let head = short(self.musts.len());
@@ -277,7 +289,8 @@ impl Search {
 
     /// For a step that requires one value: finds every chain from the current value to that one.
     fn find_chains(&mut self, must: u32, goal: Value, horizon: u64, budget: &mut u64) {
-        // The required values, with how many producers of each were tried; and the chosen groups, last first.
+        // The required values, with how many producers of each were tried; and the chosen groups,
+        // last first.
         let mut needs = vec![(goal, 0)];
         let mut chosen: Vec<u32> = Vec::new();
         while let Some((need, tried)) = needs.last_mut() {
@@ -311,8 +324,8 @@ impl Search {
         }
     }
 
-    /// For a step that requires any value but the current one: finds every single step that changes it.
-    /// (Longer chains are not needed: the first step is enough, and the others can come later.)
+    /// For a step that requires any value but the current one: finds every single step that changes
+    /// it. (Longer chains are not needed: the first step is enough, and the others can come later.)
     fn find_disturbances(&mut self, must: u32, horizon: u64, budget: &mut u64) {
         let wish = self.musts[must as usize].kind;
         for (at, group) in self.groups.iter().enumerate() {
@@ -326,7 +339,8 @@ impl Search {
         }
     }
 
-    /// Makes a move. Returns whether a solution is still possible; if not, the move has to be undone.
+    /// Makes a move. Returns whether a solution is still possible; if not, the move has to be
+    /// undone.
     fn play(&mut self, Move { must, from, to }: Move) -> bool {
         let mut given_up = [self.state].to_vec();
         for at in from..to {

@@ -44,7 +44,8 @@ pub(super) enum Kind {
     Set(Value),
     /// It deletes the value. `found`: whether there was one, or `None` if that is unknown.
     Delete { found: Option<bool> },
-    /// It writes `value` if it finds `expect`. `swapped`: whether it did, or `None` if that is unknown.
+    /// It writes `value` if it finds `expect`. `swapped`: whether it did, or `None` if that is
+    /// unknown.
     Cas { expect: Value, value: Value, swapped: Option<bool> },
 }
 
@@ -53,7 +54,9 @@ impl Step {
     pub(crate) fn of<'h>(operation: &'h Operation, values: &mut Values<'h>) -> Option<Step> {
         let kind = match &operation.action {
             Action::Set { value, .. } => Kind::Set(values.number(Some(value))),
-            Action::Get { outcome: Outcome::Ok(read) } => Kind::Read(values.number(read.as_deref())),
+            Action::Get { outcome: Outcome::Ok(read) } => {
+                Kind::Read(values.number(read.as_deref()))
+            }
             Action::Get { .. } => return None,
             Action::Delete { outcome } => Kind::Delete { found: told(outcome) },
             Action::CompareAndSet { expect, value, outcome } => Kind::Cas {
@@ -84,8 +87,8 @@ impl Step {
         Some(Step { kind, ..self })
     }
 
-    /// Returns what is known of it before its answer. `None` for an operation that turns out to change
-    /// nothing.
+    /// Returns what is known of it before its answer. `None` for an operation that turns out to
+    /// change nothing.
     pub(super) fn pending(self) -> Option<Step> {
         let kind = match self.kind {
             kind if kind.is_pure() => return None,
@@ -102,7 +105,8 @@ fn told(outcome: &Outcome<bool>) -> Option<bool> {
 }
 
 impl Kind {
-    /// Returns the content of the register after it; `None` if its answer is impossible in this state.
+    /// Returns the content of the register after it; `None` if its answer is impossible in this
+    /// state.
     pub(super) fn apply(self, state: Value) -> Option<Value> {
         match self {
             Kind::Read(found) => (found == state).then_some(state),
@@ -121,7 +125,9 @@ impl Kind {
     pub(super) fn is_pure(self) -> bool {
         matches!(
             self,
-            Kind::Read(_) | Kind::Delete { found: Some(false) } | Kind::Cas { swapped: Some(false), .. }
+            Kind::Read(_)
+                | Kind::Delete { found: Some(false) }
+                | Kind::Cas { swapped: Some(false), .. }
         )
     }
 

@@ -1,14 +1,14 @@
 //! Reduces a history that cannot be explained to the few operations that show why.
 //!
-//! The first step finds the time at which the history became inexplicable. At any time, operations that are
-//! not yet answered have an unknown outcome. Each answer can only make the history harder to explain, so a
-//! binary search finds that time. The second step leaves out operations while the rest still has no
-//! explanation. An operation is left out, or reduced in detail, only if that cannot make an explicable
-//! history inexplicable:
+//! The first step finds the time at which the history became inexplicable. At any time, operations
+//! that are not yet answered have an unknown outcome. Each answer can only make the history harder
+//! to explain, so a binary search finds that time. The second step leaves out operations while the
+//! rest still has no explanation. An operation is left out, or reduced in detail, only if that
+//! cannot make an explicable history inexplicable:
 //!
 //! - one that only observes;
-//! - one that changes the register to a value that none of the rest names, while none requires "any value but
-//!   this" (it can be removed from any order that explains everything).
+//! - one that changes the register to a value that none of the rest names, while none requires "any
+//!   value but this" (it can be removed from any order that explains everything).
 
 use super::Window;
 use super::search::{Found, search};
@@ -40,7 +40,9 @@ pub(super) fn narrow(steps: &[Indexed], effort: u64) -> Window {
     for _ in 0..3 {
         let before = rest.steps.len();
         rest.leave_out(culprit, |step, _| step.kind.is_pure());
-        rest.leave_out(culprit, |step, rest| !step.kind.is_pure() && makes_no_difference(step, rest));
+        rest.leave_out(culprit, |step, rest| {
+            !step.kind.is_pure() && makes_no_difference(step, rest)
+        });
         if rest.steps.len() == before {
             break;
         }
@@ -114,8 +116,9 @@ impl Shrinking {
         culprit: usize,
         may_go: &impl Fn(&Step, &[Indexed]) -> bool,
     ) {
-        let (going, staying): (Vec<_>, Vec<_>) =
-            (start..end).map(|at| self.steps[at]).partition(|(at, step)| *at != culprit && may_go(step, &[]));
+        let (going, staying): (Vec<_>, Vec<_>) = (start..end)
+            .map(|at| self.steps[at])
+            .partition(|(at, step)| *at != culprit && may_go(step, &[]));
         let rest = [&self.steps[..start], &staying, &self.steps[end..]].concat();
         // The steps must be removable with regard to the rest.
         if !going.is_empty() && going.iter().all(|(_, step)| may_go(step, &rest)) {

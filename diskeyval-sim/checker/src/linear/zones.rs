@@ -1,17 +1,17 @@
 //! Finds contradictions without a search.
 //!
-//! A value that is written once is present during one interval. Of the operations that write or require it,
-//! let `first` be the earliest return and `last` the latest call. If `first < last`, the value is present
-//! from the one to the other (the *zone* of the value, after Gibbons and Korach), and an operation that ran
-//! entirely within the zone cannot have changed it.
+//! A value that is written once is present during one interval. Of the operations that write or
+//! require it, let `first` be the earliest return and `last` the latest call. If `first < last`,
+//! the value is present from the one to the other (the *zone* of the value, after Gibbons and
+//! Korach), and an operation that ran entirely within the zone cannot have changed it.
 //!
-//! This finds a read that is stale by a long time at once. The search would try every order of the operations
-//! that are concurrent with the write.
+//! This finds a read that is stale by a long time at once. The search would try every order of the
+//! operations that are concurrent with the write.
 
 use super::step::{ABSENT, Step, Value};
 
-/// Returns whether an operation contradicts a zone in which it ran. `musts` is sorted by call; `offered` says
-/// how many steps write each value.
+/// Returns whether an operation contradicts a zone in which it ran. `musts` is sorted by call;
+/// `offered` says how many steps write each value.
 pub(super) fn contradict(musts: &[Step], mays: &[Step], offered: &[u32]) -> bool {
     let mut zones: Vec<Zone> = vec![Zone::EMPTY; offered.len()];
     for step in musts.iter().chain(mays) {
@@ -27,9 +27,12 @@ pub(super) fn contradict(musts: &[Step], mays: &[Step], offered: &[u32]) -> bool
     };
     zones.iter().enumerate().filter(is_brought_once).any(|(value, zone)| {
         let value = Value::try_from(value).expect("values are numbered by it");
-        let start = if value == ABSENT { 0 } else { musts.partition_point(|step| step.call <= zone.first) };
+        let start =
+            if value == ABSENT { 0 } else { musts.partition_point(|step| step.call <= zone.first) };
         let within = musts[start..].iter().take_while(|step| step.call < zone.last);
-        within.into_iter().any(|step| step.returned < zone.last && step.kind.apply(value) != Some(value))
+        within
+            .into_iter()
+            .any(|step| step.returned < zone.last && step.kind.apply(value) != Some(value))
     })
 }
 

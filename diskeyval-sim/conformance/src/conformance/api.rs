@@ -1,7 +1,7 @@
 //! Tests the calls of programs on the nodes and clients of an adapter.
 //!
-//! The cases are async functions that use [`Store`]. An async adapter implements [`OnRuntime`], and another
-//! one [`Product`]. The suite waits by [`wait`], so the timers of
+//! The cases are async functions that use [`Store`]. An async adapter implements [`OnRuntime`], and
+//! another one [`Product`]. The suite waits by [`wait`], so the timers of
 //! [`Blocking`](diskeyval_core::host::Blocking) work, too.
 //!
 //! All nodes are in this process, on the loopback interface. After each case, no thread and no file
@@ -33,10 +33,11 @@ use parcel::{Parcel, Parcels};
 
 /// Runs all cases, or those whose names contain the text on the command line, like [`super::main`].
 ///
-/// With `DISKEYVAL_API_SHARD=1/4`, only the second of every four cases runs, so that several processes can
-/// share the suite.
+/// With `DISKEYVAL_API_SHARD=1/4`, only the second of every four cases runs, so that several
+/// processes can share the suite.
 pub fn main(product: &impl Product) -> ExitCode {
-    // Threads and descriptors that belong to the process or to the suite exist after the first cluster.
+    // Threads and descriptors that belong to the process or to the suite exist after the first
+    // cluster.
     let first = OnceLock::new();
     let first = &|| {
         *first.get_or_init(|| {
@@ -54,7 +55,8 @@ pub fn main(product: &impl Product) -> ExitCode {
         }),
     };
     let shard = std::env::var("DISKEYVAL_API_SHARD").ok().map(|text| {
-        let numbers = text.split_once('/').and_then(|(nth, of)| Some((nth.parse().ok()?, of.parse().ok()?)));
+        let numbers =
+            text.split_once('/').and_then(|(nth, of)| Some((nth.parse().ok()?, of.parse().ok()?)));
         numbers.filter(|(nth, of)| nth < of).expect("DISKEYVAL_API_SHARD has the form 0/4")
     });
     runner::assert_unique(cases::CASES.iter().map(|case| case.name));
@@ -63,8 +65,8 @@ pub fn main(product: &impl Product) -> ExitCode {
     runner::run(&cases, 1).into()
 }
 
-/// Waits until the resources of all nodes are released, which may be later than the end of a call that does
-/// not wait.
+/// Waits until the resources of all nodes are released, which may be later than the end of a call
+/// that does not wait.
 fn nothing_is_left(product: &impl Product, first: (usize, usize)) {
     let end = Instant::now() + LONG_TIMEOUT;
     loop {

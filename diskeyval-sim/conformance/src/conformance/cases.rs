@@ -23,7 +23,11 @@ const fn case(name: &'static str, demand: &'static str, run: fn(Certificates<'_>
 /// All cases, in a good order for reading.
 pub(super) const CASES: &[Case] = &[
     // Starts and stops.
-    case("one-alone", "A node without peers bootstraps its cluster, serves, and stops.", life::one_alone),
+    case(
+        "one-alone",
+        "A node without peers bootstraps its cluster, serves, and stops.",
+        life::one_alone,
+    ),
     case(
         "nothing-is-left",
         "A stopped node has released all threads and file descriptors, and its address.",
@@ -41,12 +45,14 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "the-leader-is-killed",
-        "A killed leader is replaced, without losing acknowledged data; it returns with another incarnation.",
+        "A killed leader is replaced, without losing acknowledged data; it returns with another \
+         incarnation.",
         life::the_leader_is_killed,
     ),
     case(
         "members-come-and-go",
-        "A node that was in no configuration joins, is found by its announced address, votes and restarts; another is removed, and learns that.",
+        "A node that was in no configuration joins, is found by its announced address, votes and \
+         restarts; another is removed, and learns that.",
         life::members_come_and_go,
     ),
     case(
@@ -56,13 +62,15 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "stopped-under-load",
-        "Nodes are stopped and started one after the other under load: no acknowledged write is lost, and no refused one has an effect.",
+        "Nodes are stopped and started one after the other under load: no acknowledged write is \
+         lost, and no refused one has an effect.",
         life::stopped_under_load,
     ),
     // Answers.
     case(
         "every-node-serves",
-        "Every node reads what another has written; a local read includes the node's own writes; every kind of write returns its result.",
+        "Every node reads what another has written; a local read includes the node's own writes; \
+         every kind of write returns its result.",
         answers::every_node_serves,
     ),
     case(
@@ -77,7 +85,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "a-quorum-is-lost",
-        "Without a majority, requests time out: reads are refused, writes are refused or unknown. With a majority, everything works again.",
+        "Without a majority, requests time out: reads are refused, writes are refused or unknown. \
+         With a majority, everything works again.",
         answers::a_quorum_is_lost,
     ),
     // Connections.
@@ -88,7 +97,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "cut-anywhere",
-        "Each connection breaks after some bytes, during the handshake or later: no acknowledged data is lost, and everything works again when connections are stable.",
+        "Each connection breaks after some bytes, during the handshake or later: no acknowledged \
+         data is lost, and everything works again when connections are stable.",
         links::cut_anywhere,
     ),
     case(
@@ -98,7 +108,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "the-leader-is-cut-off",
-        "The others elect another leader; uncommitted entries of the former one are not reported as committed; it returns as a follower.",
+        "The others elect another leader; uncommitted entries of the former one are not reported \
+         as committed; it returns as a follower.",
         links::the_leader_is_cut_off,
     ),
     case(
@@ -119,7 +130,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "who-does-not-read",
-        "A peer stops reading while much is written: the others continue without waiting, and the peer catches up later.",
+        "A peer stops reading while much is written: the others continue without waiting, and the \
+         peer catches up later.",
         links::who_does_not_read,
     ),
     case(
@@ -135,12 +147,14 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "another-authority",
-        "A node whose certificate is signed by another authority is refused by all members, and gets the reason.",
+        "A node whose certificate is signed by another authority is refused by all members, and \
+         gets the reason.",
         strangers::another_authority,
     ),
     case(
         "not-whom-it-dialled",
-        "The certificate identifies a peer, not its address: a connection to the wrong node is closed.",
+        "The certificate identifies a peer, not its address: a connection to the wrong node is \
+         closed.",
         strangers::not_whom_it_dialled,
     ),
     // Directories.
@@ -151,7 +165,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "killed-under-load",
-        "Nodes are killed and restarted under load: no acknowledged write is lost, and no refused one has an effect.",
+        "Nodes are killed and restarted under load: no acknowledged write is lost, and no refused \
+         one has an effect.",
         durable::killed_under_load,
     ),
     case(
@@ -161,7 +176,8 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "files-come-and-go",
-        "The log is split into segments, which snapshots replace; the directory stays small, and all data is there after a restart.",
+        "The log is split into segments, which snapshots replace; the directory stays small, and \
+         all data is there after a restart.",
         durable::files_come_and_go,
     ),
     case(

@@ -1,6 +1,6 @@
-//! Tests which certificates nodes accept. The suite has its own authority, which issues valid and invalid
-//! ones. Peers made by the suite use them to connect to a node, and to accept its connections, over real
-//! sockets.
+//! Tests which certificates nodes accept. The suite has its own authority, which issues valid and
+//! invalid ones. Peers made by the suite use them to connect to a node, and to accept its
+//! connections, over real sockets.
 //!
 //! An adapter runs this suite in a second test without a harness, next to that of
 //! [`conformance::main`](super::main):
@@ -26,9 +26,9 @@
 //! }
 //! ```
 //!
-//! Nodes run in the process of the test. The other peers use rustls without verification, certificates made
-//! by `rcgen`, by `openssl` and by hand, and the protocol as the manual describes it, which also lists the
-//! cases.
+//! Nodes run in the process of the test. The other peers use rustls without verification,
+//! certificates made by `rcgen`, by `openssl` and by hand, and the protocol as the manual describes
+//! it, which also lists the cases.
 
 mod cases;
 mod der;
@@ -52,13 +52,13 @@ use self::test_peer::{Conversation, End, TestListener};
 use super::{Adapter, Node, runner};
 use crate::processes::lock;
 
-/// Where an adapter logs why it has refused a connection in the handshake, which it does not report to the
-/// engine.
+/// Where an adapter logs why it has refused a connection in the handshake, which it does not report
+/// to the engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Log {
-    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`. The target
-    /// does not matter. An event with a field `peer` or `conn` counts only if it has the visitor's address in
-    /// a field `from`.
+    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`.
+    /// The target does not matter. An event with a field `peer` or `conn` counts only if it has the
+    /// visitor's address in a field `from`.
     Tracing,
     /// It does not log the reason.
     Nowhere,
@@ -107,8 +107,11 @@ fn judge(world: &World<'_>, case: &Case) {
     let own = format!("at-{}", case.name);
     let hello = Hello::of(PEER, [&own, PEER]);
     let ends = Arc::new(Mutex::new(Vec::new()));
-    let listener =
-        TestListener::new(test_peer::receive(world.issuer.server(&credentials), hello.clone(), ends.clone()));
+    let listener = TestListener::new(test_peer::receive(
+        world.issuer.server(&credentials),
+        hello.clone(),
+        ends.clone(),
+    ));
     let subject = Subject::start(world, &own, listener.address);
     subject.check_outbound(case.dialled);
     if matches!(case.dialled, Verdict::Refused(_)) {

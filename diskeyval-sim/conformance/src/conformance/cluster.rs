@@ -1,5 +1,5 @@
-//! A cluster of nodes, each in its own process, with a proxy between any two, and the operations that cases
-//! use.
+//! A cluster of nodes, each in its own process, with a proxy between any two, and the operations
+//! that cases use.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -58,8 +58,8 @@ impl Cluster {
     /// Prepares a cluster without starting any node.
     pub(super) fn plan(certificates: Certificates<'_>, plan: &Plan) -> Cluster {
         let names: Vec<_> = (0..plan.nodes).map(name).collect();
-        let tls =
-            certificates(&names).unwrap_or_else(|why| panic!("the adapter makes no certificates: {why}"));
+        let tls = certificates(&names)
+            .unwrap_or_else(|why| panic!("the adapter makes no certificates: {why}"));
         assert_eq!(tls.len(), names.len(), "a certificate for each node");
         let layout = Layout::new(&names, tls, true).expect("proxies on loopback");
         let scratch = tempfile::tempdir().expect("a directory");
@@ -107,10 +107,20 @@ impl Cluster {
     /// Stops a node gracefully, and checks that this succeeds.
     pub(super) fn stop(&self, which: usize) {
         let node = self.node(which);
-        // This takes up to two election timeouts, a second to send the remaining data, and some time for the
-        // disk: much less than the limit.
-        assert_eq!(node.ask(Ask::Stop, BUDGET), Ok(Told::Stopped), "{} stops in order", name(which));
-        assert!(node.ended(), "the process of {} ends in order: {}", name(which), tail(&self.log(which)));
+        // This takes up to two election timeouts, a second to send the remaining data, and some
+        // time for the disk: much less than the limit.
+        assert_eq!(
+            node.ask(Ask::Stop, BUDGET),
+            Ok(Told::Stopped),
+            "{} stops in order",
+            name(which)
+        );
+        assert!(
+            node.ended(),
+            "the process of {} ends in order: {}",
+            name(which),
+            tail(&self.log(which))
+        );
         lock(&self.nodes)[which] = None;
     }
 
@@ -159,7 +169,9 @@ impl Cluster {
     pub(super) fn status(&self, which: usize) -> Value {
         match self.node(which).ask(Ask::Status, BUDGET) {
             Ok(Told::Status(status)) => status,
-            other => panic!("{} tells no status: {other:?}: {}", name(which), tail(&self.log(which))),
+            other => {
+                panic!("{} tells no status: {other:?}: {}", name(which), tail(&self.log(which)))
+            }
         }
     }
 
@@ -174,8 +186,9 @@ impl Cluster {
             let running = self.running();
             running.iter().all(|&which| {
                 let status = self.status(which);
-                let linked =
-                    |other: usize| member(&status, other).is_some_and(|other| other["linked"] == true);
+                let linked = |other: usize| {
+                    member(&status, other).is_some_and(|other| other["linked"] == true)
+                };
                 status["standing"]["is"] == "member" && running.iter().all(|&other| linked(other))
             })
         });
@@ -185,7 +198,8 @@ impl Cluster {
     pub(super) fn leader_of(&self, these: &[usize]) -> usize {
         let mut leader = None;
         until("there is a leader that all agree on", || {
-            let known: Vec<_> = these.iter().map(|&which| self.status(which)["leader"].clone()).collect();
+            let known: Vec<_> =
+                these.iter().map(|&which| self.status(which)["leader"].clone()).collect();
             leader = these.iter().copied().find(|&which| {
                 known.iter().all(|known| *known == name(which).as_str())
                     && self.status(which)["role"] == "leader"
@@ -218,7 +232,11 @@ impl Cluster {
                     true
                 }
                 Ok(Told::Written(Err(_))) => false,
-                other => panic!("{} answers a write by {other:?}: {}", name(which), tail(&self.log(which))),
+                other => panic!(
+                    "{} answers a write by {other:?}: {}",
+                    name(which),
+                    tail(&self.log(which))
+                ),
             }
         });
         revision
@@ -234,7 +252,11 @@ impl Cluster {
                     true
                 }
                 Ok(Told::Read(Err(Trouble::Refused(_)))) => false,
-                other => panic!("{} answers a read by {other:?}: {}", name(which), tail(&self.log(which))),
+                other => panic!(
+                    "{} answers a read by {other:?}: {}",
+                    name(which),
+                    tail(&self.log(which))
+                ),
             }
         });
         answer
@@ -244,7 +266,8 @@ impl Cluster {
         self.get(which, key).map(|found| found.value)
     }
 
-    /// Returns all data of a node, once it has caught up with everything that was acknowledged anywhere.
+    /// Returns all data of a node, once it has caught up with everything that was acknowledged
+    /// anywhere.
     pub(super) fn view(&self, which: usize) -> BTreeMap<String, Found> {
         self.get(which, "");
         match self.node(which).ask(Ask::View, BUDGET) {
@@ -256,9 +279,12 @@ impl Cluster {
     /// Waits until all running nodes have the same hash at the same index.
     pub(super) fn wait_until_equal(&self) {
         until("all nodes hold the same", || {
-            let statuses: Vec<_> = self.running().into_iter().map(|which| self.status(which)).collect();
+            let statuses: Vec<_> =
+                self.running().into_iter().map(|which| self.status(which)).collect();
             statuses.iter().all(|status| {
-                ["lastApplied", "stateHash", "keys"].iter().all(|part| status[*part] == statuses[0][*part])
+                ["lastApplied", "stateHash", "keys"]
+                    .iter()
+                    .all(|part| status[*part] == statuses[0][*part])
             })
         });
     }

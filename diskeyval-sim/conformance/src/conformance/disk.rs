@@ -1,8 +1,9 @@
-//! Tests the disk worker of an adapter without an engine. It carries out operations in the background, on
-//! simulated files.
+//! Tests the disk worker of an adapter without an engine. It carries out operations in the
+//! background, on simulated files.
 //!
-//! These cases are unit tests of an adapter, like those of [`sockets`](super::sockets). It implements
-//! [`Disk`] there, and calls [`disk_tests!`](crate::disk_tests) to make a test of each case.
+//! These cases are unit tests of an adapter, like those of [`sockets`](super::sockets). It
+//! implements [`Disk`] there, and calls [`disk_tests!`](crate::disk_tests) to make a test of each
+//! case.
 
 #[doc(hidden)]
 pub mod cases;
@@ -24,8 +25,8 @@ pub trait Disk: Sized {
     /// Works for a millisecond at most. Returns the results since the last call.
     fn turn(&mut self) -> Vec<DiskReport>;
 
-    /// Finishes the queued operations. Returns the results since the last call; `None` if it takes longer
-    /// than `span`.
+    /// Finishes the queued operations. Returns the results since the last call; `None` if it takes
+    /// longer than `span`.
     fn finish(self, span: Duration) -> Option<Vec<DiskReport>>;
 }
 
@@ -36,8 +37,8 @@ pub struct Scripted {
 }
 
 impl Scripted {
-    /// Returns the files, the operations that have begun, and the sender of their results. Once that sender
-    /// is dropped, every operation succeeds.
+    /// Returns the files, the operations that have begun, and the sender of their results. Once
+    /// that sender is dropped, every operation succeeds.
     pub fn new() -> (Scripted, Receiver<DiskOp>, Sender<Result<DiskDone, DiskError>>) {
         let (begun_sender, begun) = mpsc::channel();
         let (results_sender, results) = mpsc::channel();
@@ -53,8 +54,8 @@ impl DiskBackend for Scripted {
     }
 }
 
-/// Makes a test of each case of [`conformance::disk`](crate::conformance::disk) for a type that implements
-/// [`Disk`](crate::conformance::disk::Disk).
+/// Makes a test of each case of [`conformance::disk`](crate::conformance::disk) for a type that
+/// implements [`Disk`](crate::conformance::disk::Disk).
 #[macro_export]
 macro_rules! disk_tests {
     ($disk:ty) => {

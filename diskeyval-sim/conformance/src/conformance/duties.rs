@@ -1,7 +1,8 @@
-//! The duties of a node beside moving bytes: discovery, signals, the size of its volume, floods, renewal and ports. An adapter on
-//! `diskeyval_core::host::adapter` has them all.
+//! The duties of a node beside moving bytes: discovery, signals, the size of its volume, floods,
+//! renewal and ports. An adapter on `diskeyval_core::host::adapter` has them all.
 //!
-//! **This suite grows**: each new duty adds a case. It needs a test without a harness, like [`conformance::main`](super::main):
+//! **This suite grows**: each new duty adds a case. It needs a test without a harness, like
+//! [`conformance::main`](super::main):
 //!
 //! ```ignore
 //! fn main() -> std::process::ExitCode {
@@ -23,7 +24,8 @@ use diskeyval_core::{Config, MemberRole, NodeId};
 use super::{Adapter, Node, runner};
 use crate::processes::free_address;
 
-/// How long a case waits for something. A node that lacks a duty makes its case fail after this time.
+/// How long a case waits for something. A node that lacks a duty makes its case fail after this
+/// time.
 const PATIENCE: Duration = Duration::from_secs(90);
 
 const SECRET: &str = "9f2c41d07be6a8135c9e70f4d2b86a31e5074cfb98d1236a4b0e7c5f81d93a62";
@@ -37,7 +39,11 @@ const CASES: &[Case] = &[
         "replicas find each other by their name, and found a cluster",
         cases::discovery_founds,
     ),
-    ("discovery-hands-over", "a replica that stops hands its role over first", cases::discovery_hands_over),
+    (
+        "discovery-hands-over",
+        "a replica that stops hands its role over first",
+        cases::discovery_hands_over,
+    ),
     #[cfg(unix)]
     (
         "signal-hands-over",
@@ -74,10 +80,15 @@ const CASES: &[Case] = &[
         "only silent connections give way to new ones",
         cases::begun_handshakes_survive_a_flood,
     ),
-    ("ports-close", "the monitor answers, and its address is free after the end", cases::ports_close),
+    (
+        "ports-close",
+        "the monitor answers, and its address is free after the end",
+        cases::ports_close,
+    ),
 ];
 
-/// Runs all cases, or those whose names contain the text on the command line, like [`conformance::main`](super::main).
+/// Runs all cases, or those whose names contain the text on the command line, like
+/// [`conformance::main`](super::main).
 ///
 /// Call this first in `main`: some cases start the program again.
 pub fn main<A: Adapter>(adapter: &A) -> ExitCode
@@ -85,7 +96,8 @@ where
     A::Node: AsRef<Handle> + 'static,
 {
     let start = |config| {
-        let node = adapter.start(config).unwrap_or_else(|why| panic!("the node does not start: {why}"));
+        let node =
+            adapter.start(config).unwrap_or_else(|why| panic!("the node does not start: {why}"));
         Running { handle: node.as_ref().with_timeout(PATIENCE), node: Box::new(node) }
     };
     #[cfg(unix)]
@@ -135,8 +147,8 @@ fn single() -> Config {
         .bootstrap()
 }
 
-/// Returns the configurations of replicas with discovery, by rising ports and ids. So the first three become the voters, and only a
-/// handover replaces one.
+/// Returns the configurations of replicas with discovery, by rising ports and ids. So the first
+/// three become the voters, and only a handover replaces one.
 fn replicas<const N: usize>() -> [Config; N] {
     let mut ports = [(); N].map(|()| free_address().port());
     ports.sort_unstable();

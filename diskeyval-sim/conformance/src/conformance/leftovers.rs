@@ -4,10 +4,11 @@ use std::fs;
 
 use crate::processes::reservations;
 
-/// Returns how many threads and file descriptors of this process may belong to a node, if the operating
-/// system provides that.
+/// Returns how many threads and file descriptors of this process may belong to a node, if the
+/// operating system provides that.
 pub(super) fn left(is_of_the_process: &dyn Fn(&str) -> bool) -> (usize, usize) {
-    // Under Wine, `/proc/self` is Wine's server, which has descriptors for each thread of each program.
+    // Under Wine, `/proc/self` is Wine's server, which has descriptors for each thread of each
+    // program.
     if cfg!(windows) {
         return (0, 0);
     }

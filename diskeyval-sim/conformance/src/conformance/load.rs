@@ -69,7 +69,9 @@ impl<'scope> Load<'scope> {
 
     pub(super) fn end(mut self) -> Ledger {
         self.stop.store(true, Ordering::Relaxed);
-        let join = |writer: ScopedJoinHandle<'_, Vec<Write>>| writer.join().expect("a writer does not panic");
+        let join = |writer: ScopedJoinHandle<'_, Vec<Write>>| {
+            writer.join().expect("a writer does not panic")
+        };
         Ledger(std::mem::take(&mut self.writers).into_iter().flat_map(join).collect())
     }
 }
@@ -109,7 +111,8 @@ fn write(cluster: &Cluster, reins: &Reins, node: usize, writer: usize) -> Vec<Wr
 }
 
 impl Ledger {
-    /// Checks that every running node has each committed write at its revision, and none that was refused.
+    /// Checks that every running node has each committed write at its revision, and none that was
+    /// refused.
     pub(super) fn check(&self, cluster: &Cluster) {
         for node in cluster.running() {
             let view = cluster.view(node);
@@ -117,8 +120,14 @@ impl Ledger {
                 let found = view.get(key);
                 match fate {
                     Fate::Committed(revision) => {
-                        let found = found.unwrap_or_else(|| panic!("{} has lost {key}", name(node)));
-                        assert_eq!((&found.value, found.revision), (key, *revision), "{}", name(node));
+                        let found =
+                            found.unwrap_or_else(|| panic!("{} has lost {key}", name(node)));
+                        assert_eq!(
+                            (&found.value, found.revision),
+                            (key, *revision),
+                            "{}",
+                            name(node)
+                        );
                     }
                     Fate::Refused => assert_eq!(found, None, "{key} was refused, and is there"),
                     Fate::Unknown => {}

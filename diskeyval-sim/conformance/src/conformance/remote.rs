@@ -29,8 +29,8 @@ impl Remote {
         Ok(Remote { name: config.node_id.to_string(), child: start(SERVE, config, log)? })
     }
 
-    /// Sends a request and waits for the answer. Panics if there is none, so every case checks that each
-    /// request is answered.
+    /// Sends a request and waits for the answer. Panics if there is none, so every case checks that
+    /// each request is answered.
     pub(super) fn ask(&self, ask: Ask, budget: Duration) -> Result<Told, Gone> {
         let what = format!("{:.80}", format!("{ask:?}"));
         match self.begin(ask, budget).recv_timeout(budget + LONG_TIMEOUT) {
@@ -83,7 +83,8 @@ fn start(part: &str, config: &Config, log: &Path) -> Result<Child, String> {
 
 /// Returns the end of a log.
 pub(super) fn tail(log: &Path) -> String {
-    let text = fs::read(log).map(|text| String::from_utf8_lossy(&text).into_owned()).unwrap_or_default();
+    let text =
+        fs::read(log).map(|text| String::from_utf8_lossy(&text).into_owned()).unwrap_or_default();
     let lines: Vec<_> = text.lines().collect();
     lines[lines.len().saturating_sub(20)..].join("\n")
 }

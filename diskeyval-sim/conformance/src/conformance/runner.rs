@@ -84,7 +84,8 @@ pub(super) fn run(cases: &[Ready<'_>], most: usize) -> Verdict {
     let result = if failed.is_empty() { "ok" } else { "FAILED" };
     let (bad, out) = (failed.len(), count - left);
     say(&format!(
-        "\ntest result: {result}. {} passed; {bad} failed; 0 ignored; 0 measured; {out} filtered out; finished in {:.2?}\n",
+        "\ntest result: {result}. {} passed; {bad} failed; 0 ignored; 0 measured; {out} filtered \
+         out; finished in {:.2?}\n",
         left - bad,
         begin.elapsed()
     ));
@@ -135,14 +136,16 @@ impl Options {
         let mut options = Options { wanted: Vec::new(), exact: false, list: false, lanes: 2 };
         let mut args = args.into_iter();
         while let Some(arg) = args.next() {
-            let (name, value) =
-                arg.split_once('=').map_or((arg.as_str(), None), |(name, value)| (name, Some(value)));
+            let (name, value) = arg
+                .split_once('=')
+                .map_or((arg.as_str(), None), |(name, value)| (name, Some(value)));
             match name {
                 "--exact" => options.exact = true,
                 "--list" => options.list = true,
                 "--test-threads" => {
                     let value = value.map(str::to_owned).or_else(|| args.next());
-                    let lanes = value.and_then(|value| value.parse().ok()).filter(|lanes| *lanes > 0);
+                    let lanes =
+                        value.and_then(|value| value.parse().ok()).filter(|lanes| *lanes > 0);
                     options.lanes = lanes.ok_or("--test-threads: a number above 0 is wanted")?;
                 }
                 // No case is ever ignored.
@@ -158,7 +161,9 @@ impl Options {
     }
 
     fn wants(&self, name: &str) -> bool {
-        let one = |wanted: &String| if self.exact { name == wanted } else { name.contains(wanted.as_str()) };
+        let one = |wanted: &String| {
+            if self.exact { name == wanted } else { name.contains(wanted.as_str()) }
+        };
         self.wanted.is_empty() || self.wanted.iter().any(one)
     }
 }

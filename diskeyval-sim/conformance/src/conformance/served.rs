@@ -65,8 +65,8 @@ fn respond(node: &impl Node, request: Request<(Duration, Ask)>, open: &Open) {
     let told = match ask.request() {
         _ if stops => {
             node.stop();
-            // All earlier requests have an answer by now, or get one now: a node that has ended must not
-            // leave any request waiting.
+            // All earlier requests have an answer by now, or get one now: a node that has ended
+            // must not leave any request waiting.
             open.wait_for_the_others();
             Told::Stopped
         }
@@ -97,8 +97,8 @@ impl Open {
         self.changed.notify_all();
     }
 
-    /// Waits until no other request is being answered. If that never happens, the suite notices that this
-    /// answer is missing.
+    /// Waits until no other request is being answered. If that never happens, the suite notices
+    /// that this answer is missing.
     fn wait_for_the_others(&self) {
         let count = lock(&self.count);
         let _last = self.changed.wait_while(count, |count| *count > 1);
@@ -111,9 +111,11 @@ fn cycle(adapter: &impl Adapter, config: &Config) -> Result<(), String> {
     let mut first = None;
     for _ in 0..CYCLES {
         let node = adapter.start(config.clone())?;
-        poll("the node serves", || match node.ask(diskeyval_core::Request::Status, LONG_TIMEOUT) {
-            Answer::Status(status) => status.standing == Standing::Member,
-            _ => false,
+        poll("the node serves", || {
+            match node.ask(diskeyval_core::Request::Status, LONG_TIMEOUT) {
+                Answer::Status(status) => status.standing == Standing::Member,
+                _ => false,
+            }
         })?;
         node.stop();
         drop(node);

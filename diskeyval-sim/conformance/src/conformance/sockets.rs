@@ -1,8 +1,9 @@
-//! Tests the connections of an adapter without an engine: real sockets and real TLS sessions, and everything
-//! that peers and unauthenticated clients can do to them.
+//! Tests the connections of an adapter without an engine: real sockets and real TLS sessions, and
+//! everything that peers and unauthenticated clients can do to them.
 //!
-//! The sockets of an adapter are private, so these cases are unit tests of the adapter. It implements
-//! [`Connections`] there, and calls [`socket_tests!`](crate::socket_tests) to make a test of each case:
+//! The sockets of an adapter are private, so these cases are unit tests of the adapter. It
+//! implements [`Connections`] there, and calls [`socket_tests!`](crate::socket_tests) to make a
+//! test of each case:
 //!
 //! ```ignore
 //! diskeyval_sim::socket_tests!(Mine);
@@ -32,8 +33,8 @@ pub trait Connections: Sized + Send + 'static {
         limits: &Limits,
     ) -> Self;
 
-    /// Waits for events for a millisecond at most, reads what has arrived, and writes what was sent. Returns
-    /// the inputs for the engine.
+    /// Waits for events for a millisecond at most, reads what has arrived, and writes what was
+    /// sent. Returns the inputs for the engine.
     fn turn(&mut self) -> Vec<Input>;
 
     /// See [`Effect::Dial`](diskeyval_core::Effect::Dial).
@@ -60,15 +61,15 @@ pub trait Connections: Sized + Send + 'static {
     /// Returns how many accepted connections are not authenticated yet.
     fn strangers(&self) -> usize;
 
-    /// Returns the number of timeouts and unfinished dials that are stored separately from the connections.
-    /// Open connections must have none.
+    /// Returns the number of timeouts and unfinished dials that are stored separately from the
+    /// connections. Open connections must have none.
     fn timers(&self) -> usize {
         0
     }
 }
 
-/// Makes a test of each case of [`conformance::sockets`](crate::conformance::sockets) for a type that implements
-/// [`Connections`](crate::conformance::sockets::Connections).
+/// Makes a test of each case of [`conformance::sockets`](crate::conformance::sockets) for a type
+/// that implements [`Connections`](crate::conformance::sockets::Connections).
 #[macro_export]
 macro_rules! socket_tests {
     ($connections:ty) => {

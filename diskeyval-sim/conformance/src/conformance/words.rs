@@ -57,16 +57,21 @@ pub(super) enum Trouble {
 }
 
 impl Ask {
-    /// Returns the corresponding request of the engine; `None` for [`Ask::Stop`], and for an invalid name.
+    /// Returns the corresponding request of the engine; `None` for [`Ask::Stop`], and for an
+    /// invalid name.
     pub(super) fn request(self) -> Option<Request> {
         let swap = |key: String, expect, value: String| {
             Request::Write(Command::CompareAndSet { key: key.into(), expect, value: value.into() })
         };
         Some(match self {
-            Ask::Set { key, value } => Request::Write(Command::Set { key: key.into(), value: value.into() }),
+            Ask::Set { key, value } => {
+                Request::Write(Command::Set { key: key.into(), value: value.into() })
+            }
             Ask::Delete { key } => Request::Write(Command::Delete { key: key.into() }),
             Ask::SetIfAbsent { key, value } => swap(key, Expect::Absent, value),
-            Ask::SetIfValue { key, expect, value } => swap(key, Expect::Value(expect.into()), value),
+            Ask::SetIfValue { key, expect, value } => {
+                swap(key, Expect::Value(expect.into()), value)
+            }
             Ask::SetIfRevision { key, expect, value } => swap(key, Expect::Revision(expect), value),
             Ask::Get { key } => Request::Get { key: key.into(), read: Read::Linearizable },
             Ask::GetByLease { key } => Request::Get { key: key.into(), read: Read::Lease },
@@ -88,9 +93,9 @@ impl From<Answer> for Told {
     fn from(answer: Answer) -> Told {
         match answer {
             Answer::Written(result) => Told::Written(result.map_err(Trouble::from)),
-            Answer::Read(result) => {
-                Told::Read(result.map(|found| found.as_ref().map(Found::from)).map_err(Trouble::from))
-            }
+            Answer::Read(result) => Told::Read(
+                result.map(|found| found.as_ref().map(Found::from)).map_err(Trouble::from),
+            ),
             Answer::View(view) => {
                 Told::View(view.iter().map(|(key, found)| (text(key), found.into())).collect())
             }

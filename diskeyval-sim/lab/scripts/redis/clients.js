@@ -1,4 +1,5 @@
-// Uses two nodes of one cluster through node-redis and ioredis: `npm install redis ioredis`, then `node clients.js PORT PORT`.
+// Uses two nodes of one cluster through node-redis and ioredis: `npm install redis ioredis`, then
+// `node clients.js PORT PORT`.
 //
 // Changes keys that begin with `js:`.
 

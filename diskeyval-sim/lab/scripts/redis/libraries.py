@@ -29,7 +29,12 @@ def redis_py_lock() -> None:
 
 def django_redis() -> None:
     places = {"default": f"{URLS[0]}/1", "same": f"{URLS[1]}/1", "other": f"{URLS[1]}/0"}
-    settings.configure(CACHES={name: {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": url} for name, url in places.items()})
+    settings.configure(
+        CACHES={
+            name: {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": url}
+            for name, url in places.items()
+        }
+    )
     cache, same, other = (caches[name] for name in places)
     cache.set("k", 1)
     other.set("k", 7)
@@ -46,7 +51,14 @@ def flask_limiter() -> None:
         codes: list[int] = []
         for url in URLS:
             app = Flask(__name__)
-            Limiter(lambda: "user", app=app, default_limits=["4/hour"], storage_uri=url, strategy=strategy, key_prefix=strategy)
+            Limiter(
+                lambda: "user",
+                app=app,
+                default_limits=["4/hour"],
+                storage_uri=url,
+                strategy=strategy,
+                key_prefix=strategy,
+            )
             app.add_url_rule("/", "index", lambda: "hello")
             codes += [app.test_client().get("/").status_code for _ in range(2)]
         assert codes == [200] * 4 + [429] * 2, codes

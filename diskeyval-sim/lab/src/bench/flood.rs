@@ -24,14 +24,15 @@ const NOTICE: Duration = Duration::from_secs(1);
 
 /// Measure writes while the leader is flooded with connections
 ///
-/// A cluster of three nodes in this process receives --writes writes per second: first without a flood, then for the same
-/// time while another process floods the leader. The flood comes in waves of connections: some send nothing, some send
-/// one byte per second, and some announce a message of the largest length. Half of the latter do so before the TLS
-/// handshake, the others after one with the stolen certificate of a member. A wave ends when the node has closed all
-/// of them.
+/// A cluster of three nodes in this process receives --writes writes per second: first without a
+/// flood, then for the same time while another process floods the leader. The flood comes in waves
+/// of connections: some send nothing, some send one byte per second, and some announce a message of
+/// the largest length. Half of the latter do so before the TLS handshake, the others after one with
+/// the stolen certificate of a member. A wave ends when the node has closed all of them.
 ///
-/// The exit code is 1 if there was an election, if memory grew by 64 MiB or more, or if a connection stayed open beyond its
-/// deadline. The latency of the writes is only reported: it depends on this machine, whose cores the flood shares.
+/// The exit code is 1 if there was an election, if memory grew by 64 MiB or more, or if a
+/// connection stayed open beyond its deadline. The latency of the writes is only reported: it
+/// depends on this machine, whose cores the flood shares.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -138,7 +139,8 @@ pub(super) fn run(args: &FloodArgs) -> Result<(), Failure> {
     } else {
         tell(&report, waves.len())
     };
-    printed.map_err(|error| Failure::failed(format!("cannot write the report to stdout: {error}")))?;
+    printed
+        .map_err(|error| Failure::failed(format!("cannot write the report to stdout: {error}")))?;
     check(&report)
 }
 
@@ -146,7 +148,8 @@ pub(super) fn run(args: &FloodArgs) -> Result<(), Failure> {
 fn check(report: &Report) -> Result<(), Failure> {
     if report.not_closed > 0 || report.longest_open_ms > report.deadline_ms {
         return Err(Failure::failed(format!(
-            "the leader kept connections open beyond their deadline: {} were never closed, the last one was open for {} ms (limit: {} ms)",
+            "the leader kept connections open beyond their deadline: {} were never closed, the \
+             last one was open for {} ms (limit: {} ms)",
             report.not_closed, report.longest_open_ms, report.deadline_ms
         )));
     }
@@ -157,7 +160,9 @@ fn check(report: &Report) -> Result<(), Failure> {
         )));
     }
     if report.grown_mib.is_some_and(|grown| grown >= MAX_GROWTH) {
-        return Err(Failure::failed(format!("memory grew by {MAX_GROWTH} MiB or more during the flood")));
+        return Err(Failure::failed(format!(
+            "memory grew by {MAX_GROWTH} MiB or more during the flood"
+        )));
     }
     Ok(())
 }
@@ -174,18 +179,22 @@ fn tell(report: &Report, waves: usize) -> io::Result<()> {
     }
     writeln!(out, "p99 with the flood / without it: {:.2}", report.p99_ratio)?;
     match report.grown_mib {
-        Some(grown) => writeln!(out, "memory grew by at most {grown:.1} MiB, including the written data")?,
+        Some(grown) => {
+            writeln!(out, "memory grew by at most {grown:.1} MiB, including the written data")?
+        }
         None => writeln!(out, "memory was not measured: this system has no /proc")?,
     }
     writeln!(out, "{} elections", report.elections)?;
     writeln!(
         out,
-        "{} connections in {waves} waves; {} were never closed, the longest was open for {} ms (limit: {} ms)",
+        "{} connections in {waves} waves; {} were never closed, the longest was open for {} ms \
+         (limit: {} ms)",
         report.connections, report.not_closed, report.longest_open_ms, report.deadline_ms
     )?;
     writeln!(
         out,
-        "the leader accepted {} connections and refused {} at its limit; handshakes: {} closed to make room, {} timed out, {} failed; after the handshake: {} over a limit, {} refused",
+        "the leader accepted {} connections and refused {} at its limit; handshakes: {} closed to \
+         make room, {} timed out, {} failed; after the handshake: {} over a limit, {} refused",
         counted.connections_accepted,
         counted.connections_turned_away,
         counted.handshakes_cut,
@@ -198,8 +207,9 @@ fn tell(report: &Report, waves: usize) -> io::Result<()> {
 
 /// Starts a process that floods the node, and waits for its end.
 fn flood(args: &FloodArgs, victim: &Victim) -> Result<Vec<Wave>, Failure> {
-    let failed =
-        |what: &str, error: &dyn std::fmt::Display| Failure::failed(format!("cannot {what}: {error}"));
+    let failed = |what: &str, error: &dyn std::fmt::Display| {
+        Failure::failed(format!("cannot {what}: {error}"))
+    };
     let (name, tls) = victim.stolen();
     let orders = Orders {
         port: victim.port(),
@@ -211,7 +221,8 @@ fn flood(args: &FloodArgs, victim: &Victim) -> Result<Vec<Wave>, Failure> {
         name,
         tls,
     };
-    let own = std::env::current_exe().map_err(|error| failed("find the path of this program", &error))?;
+    let own =
+        std::env::current_exe().map_err(|error| failed("find the path of this program", &error))?;
     let (sender, reports) = mpsc::channel();
     // The receiver outlives the process.
     let heard = move |wave: Option<Wave>| _ = sender.send(wave);
@@ -220,7 +231,10 @@ fn flood(args: &FloodArgs, victim: &Victim) -> Result<Vec<Wave>, Failure> {
     let waves: Vec<Wave> = reports.iter().map_while(|wave| wave).collect();
     let status = child.wait(Duration::MAX).expect("it has no limit");
     if !status.success() || waves.is_empty() {
-        return Err(Failure::failed(format!("the flooding process failed: {status}, {} waves", waves.len())));
+        return Err(Failure::failed(format!(
+            "the flooding process failed: {status}, {} waves",
+            waves.len()
+        )));
     }
     Ok(waves)
 }
@@ -241,7 +255,8 @@ mod tests {
 
     #[test]
     fn each_limit_is_checked() {
-        let service = || Service { writes: 1, p50_ms: 1.0, p99_ms: 1.0, longest_ms: 1.0, largest_mib: None };
+        let service =
+            || Service { writes: 1, p50_ms: 1.0, p99_ms: 1.0, longest_ms: 1.0, largest_mib: None };
         let good = || Report {
             peace: service(),
             flood: service(),

@@ -1,6 +1,6 @@
-//! The benchmarks. `load` is that of the command, also with the async adapter. `ranges` measures scans, and
-//! what watches and backups cost writes. `storage` measures the cost of durable nodes, and `flood` that of too
-//! many connections. `wide` finds calls that grow faster than their input.
+//! The benchmarks. `load` is that of the command, also with the async adapter. `ranges` measures
+//! scans, and what watches and backups cost writes. `storage` measures the cost of durable nodes,
+//! and `flood` that of too many connections. `wide` finds calls that grow faster than their input.
 
 #[cfg(unix)]
 mod flood;
@@ -23,8 +23,8 @@ pub(crate) enum Bench {
         #[command(flatten)]
         args: LoadArgs,
 
-        /// Also measure the async adapter `diskeyval-smol`, in alternation, and compare. Each of its nodes has
-        /// its own thread, and each operation in flight is a task
+        /// Also measure the async adapter `diskeyval-smol`, in alternation, and compare. Each of
+        /// its nodes has its own thread, and each operation in flight is a task
         #[arg(long, conflicts_with = "client")]
         smol: bool,
     },

@@ -1,5 +1,5 @@
-//! The same case with the async adapter. Each node has a thread for its driver. Each operation in flight is
-//! a task, all of them on one thread.
+//! The same case with the async adapter. Each node has a thread for its driver. Each operation in
+//! flight is a task, all of them on one thread.
 
 use std::cell::RefCell;
 use std::future::Future;
@@ -21,8 +21,8 @@ use smol::{LocalExecutor, block_on};
 /// Measures one case in a new cluster.
 pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let place = case.data.map(below).transpose()?;
-    let (nodes, threads) =
-        start(case.nodes, |config| case.configure(config, place.as_ref())).map_err(Failure::failed)?;
+    let (nodes, threads) = start(case.nodes, |config| case.configure(config, place.as_ref()))
+        .map_err(Failure::failed)?;
     let failed = |error: Error| Failure::failed(format!("{case}: {error}"));
     let leader = block_on(lead(&nodes)).map_err(failed)?;
     let (value, size) = (drive::value(case.value), resident());
@@ -32,9 +32,13 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
     let span = Span::of(case.span, WARM_UP);
     let counted = match case.op {
         Op::Put => by_tasks(span, case, |number| leader.submit(set_to(number, &value))),
-        Op::Get => by_tasks(span, case, |number| leader.submit_get(key(number), Read::Linearizable)),
+        Op::Get => {
+            by_tasks(span, case, |number| leader.submit_get(key(number), Read::Linearizable))
+        }
         Op::Lease => by_tasks(span, case, |number| leader.submit_get(key(number), Read::Lease)),
-        Op::Batch => by_tasks(span, case, |number| leader.submit_batch(batch(number, case.keys, &value))),
+        Op::Batch => {
+            by_tasks(span, case, |number| leader.submit_batch(batch(number, case.keys, &value)))
+        }
     };
     let counted = counted.map_err(failed)?;
     let cost = (place.is_some() && case.op == Op::Put).then(|| {
@@ -56,12 +60,17 @@ pub(super) fn measure(case: &Case<'_>) -> Result<Measured, Failure> {
 
 type Started = (Vec<Node>, Vec<JoinHandle<()>>);
 
-fn start(count: usize, adjust: impl Fn(Config) -> Config) -> Result<Started, Box<dyn std::error::Error>> {
+fn start(
+    count: usize,
+    adjust: impl Fn(Config) -> Config,
+) -> Result<Started, Box<dyn std::error::Error>> {
     let (mut nodes, mut threads) = (Vec::new(), Vec::new());
     for (listener, config) in dev_cluster(count, adjust)? {
         let name = config.node_id.clone();
         let (node, driver) = block_on(Node::with_driver_on(listener, config))?;
-        threads.push(thread::Builder::new().name(format!("drives-{name}")).spawn(|| block_on(driver))?);
+        threads.push(
+            thread::Builder::new().name(format!("drives-{name}")).spawn(|| block_on(driver))?,
+        );
         nodes.push(node);
     }
     Ok((nodes, threads))

@@ -47,7 +47,11 @@ impl Taken {
 
     fn table(&self) -> String {
         let mut text = String::new();
-        let _ = writeln!(text, "{:<32} {:<24} {:>12} {:<5} {:>25}", "", "", "median", "", "[min .. max]");
+        let _ = writeln!(
+            text,
+            "{:<32} {:<24} {:>12} {:<5} {:>25}",
+            "", "", "median", "", "[min .. max]"
+        );
         let mut seen: Vec<(&str, &str)> = Vec::new();
         for Row { case, metric, unit, .. } in &self.rows {
             if seen.contains(&(case, metric)) {

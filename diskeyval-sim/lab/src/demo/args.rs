@@ -8,38 +8,42 @@ use super::discovery::Scenario;
 
 /// Run a cluster under load while its nodes fail, and check that no write is lost
 ///
-/// This is `diskeyval demo`, with further scenarios: --reshape, --mixed, --remote, --delay-ms and --discover.
+/// This is `diskeyval demo`, with further scenarios: --reshape, --mixed, --remote, --delay-ms and
+/// --discover.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   cargo demo
   cargo demo --seconds 120 --reshape --disturb-every 2 --disturb-for 500
   cargo demo --seconds 300 --mixed                         both adapters in one cluster
-  cargo demo --remote --kills                              clients from outside, which lose their nodes
+  cargo demo --remote --kills                              clients from outside, which lose their \
+                        nodes
   cargo lab demo --discover --scenario rollout:10,zones:6  a service on a platform")]
 pub(crate) struct ScenarioArgs {
     #[command(flatten)]
     pub(super) demo: DemoArgs,
 
-    /// Change the members repeatedly: add and promote two nodes, then remove two, the leader included. The only other
-    /// fault is SIGKILL of a random member or of the leader
+    /// Change the members repeatedly: add and promote two nodes, then remove two, the leader
+    /// included. The only other fault is SIGKILL of a random member or of the leader
     #[arg(long, conflicts_with_all = ["kills", "memory", "record"])]
     pub(super) reshape: bool,
 
-    /// Instead, run identical replicas that find each other by a name. They are scaled, replaced, killed and moved, which takes about
-    /// two minutes. Needs Linux with user namespaces
+    /// Instead, run identical replicas that find each other by a name. They are scaled, replaced,
+    /// killed and moved, which takes about two minutes. Needs Linux with user namespaces
     #[arg(long, conflicts_with_all = ["nodes", "seconds", "disturb_every", "disturb_for", "kills", "reshape", "mixed", "remote", "memory", "data", "record", "json"])]
     pub(crate) discover: bool,
 
-    /// With `--discover`: run a service that embeds a node, with temporary directories in three zones, under writes and a contended
-    /// lock. NAME is `scale` (from 3 to SIZE and back), `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost
-    /// in turn) or `idle` (processor time and traffic). Also needs the program `ip`
+    /// With `--discover`: run a service that embeds a node, with temporary directories in three
+    /// zones, under writes and a contended lock. NAME is `scale` (from 3 to SIZE and back),
+    /// `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost in turn) or `idle`
+    /// (processor time and traffic). Also needs the program `ip`
     #[cfg(unix)]
     #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
     pub(super) scenario: Vec<Scenario>,
 
-    /// With `--discover`: run that service with 30 MB of data and up to 15 replicas, and draw its events from this seed: any
-    /// survivors, blue/green, drains, late successors, mixed directories and single kills
+    /// With `--discover`: run that service with 30 MB of data and up to 15 replicas, and draw its
+    /// events from this seed: any survivors, blue/green, drains, late successors, mixed directories
+    /// and single kills
     #[cfg(unix)]
     #[arg(long, value_name = "N", requires = "discover", conflicts_with_all = ["clients", "history", "scenario"])]
     pub(super) seed: Option<u64>,
@@ -49,7 +53,8 @@ pub(crate) struct ScenarioArgs {
     #[arg(long, value_name = "M", requires = "seed", default_value_t = 3)]
     pub(super) minutes: u16,
 
-    /// With `--seed`: two more replicas run throughout, the load is light, and the data keeps its size. For `scripts/soak.py`
+    /// With `--seed`: two more replicas run throughout, the load is light, and the data keeps its
+    /// size. For `scripts/soak.py`
     #[cfg(unix)]
     #[arg(long, requires = "seed", hide = true)]
     pub(super) soak: bool,
@@ -58,7 +63,8 @@ pub(crate) struct ScenarioArgs {
     #[arg(long)]
     pub(super) mixed: bool,
 
-    /// Let the clients connect to other nodes, half of them as Redis clients. They go on with another node when theirs fails
+    /// Let the clients connect to other nodes, half of them as Redis clients. They go on with
+    /// another node when theirs fails
     #[arg(long)]
     pub(super) remote: bool,
 
@@ -69,12 +75,13 @@ pub(crate) struct ScenarioArgs {
 
 /// Measure how long no write succeeds after the leader was killed
 ///
-/// Each round starts a new cluster of three processes, on loopback and with mutual TLS. A client on a follower writes
-/// all the time. Then the leader is killed with SIGKILL. The result is the longest time between two successful
-/// writes, from the last one before the kill on. The history of each round is checked as well.
+/// Each round starts a new cluster of three processes, on loopback and with mutual TLS. A client on
+/// a follower writes all the time. Then the leader is killed with SIGKILL. The result is the
+/// longest time between two successful writes, from the last one before the kill on. The history of
+/// each round is checked as well.
 ///
-/// The nodes have the default timeouts, so the longest election timeout T is 600 ms. The limits are 2 T for the median
-/// and 4 T for the maximum.
+/// The nodes have the default timeouts, so the longest election timeout T is 600 ms. The limits are
+/// 2 T for the median and 4 T for the maximum.
 #[derive(Debug, Args)]
 #[command(
     verbatim_doc_comment,

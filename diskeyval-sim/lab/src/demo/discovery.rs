@@ -1,4 +1,5 @@
-//! `demo --discover`: identical replicas are scaled, replaced, killed and moved under load, and nobody types a command.
+//! `demo --discover`: identical replicas are scaled, replaced, killed and moved under load, and
+//! nobody types a command.
 
 mod fleet;
 mod load;
@@ -68,7 +69,8 @@ pub(super) fn run(args: &ScenarioArgs) -> Result<(), Failure> {
     result
 }
 
-/// Runs the scenarios, or else the steps. `hosts` is the file in which the replicas look up their name.
+/// Runs the scenarios, or else the steps. `hosts` is the file in which the replicas look up their
+/// name.
 fn play(args: &ScenarioArgs, hosts: &File) -> Result<(), Failure> {
     let interrupt = Interrupt::watch().map_err(Failure::failed)?;
     if let Some(seed) = args.seed {
@@ -82,7 +84,8 @@ fn play(args: &ScenarioArgs, hosts: &File) -> Result<(), Failure> {
     let file = args.demo.history.as_ref().map(File::create).transpose().map_err(cannot_write)?;
     let mut platform = Platform::new(Program::Node, hosts, interrupt).map_err(Failure::failed)?;
     say(format_args!(
-        "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR --bootstrap",
+        "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR \
+         --bootstrap",
         platform.name()
     ));
     platform.scale_to(3).map_err(Failure::failed)?;

@@ -1,4 +1,5 @@
-//! Children with the async adapter (`--mixed`), and with clients that connect to other nodes (`--remote`).
+//! Children with the async adapter (`--mixed`), and with clients that connect to other nodes
+//! (`--remote`).
 
 use std::iter;
 use std::net::{SocketAddr, TcpListener};
@@ -12,7 +13,9 @@ use diskeyval::demo::scenario::Equipment;
 use diskeyval::demo::store::Store;
 use diskeyval_host::Handle;
 use diskeyval_mio::certs::Authority;
-use diskeyval_mio::{Client, ClientAccess, ClientConfig, Config, Fault, StartError, Tls, TooManyWatchers};
+use diskeyval_mio::{
+    Client, ClientAccess, ClientConfig, Config, Fault, StartError, Tls, TooManyWatchers,
+};
 use diskeyval_processes::free_address;
 use serde::{Deserialize, Serialize};
 use smol::block_on;
@@ -48,17 +51,25 @@ pub(super) struct Outside {
     tls: Tls,
 }
 
-/// Lets all nodes admit remote clients and Redis clients. Returns how the clients of each reach the others.
-pub(super) fn open_to_clients(setups: &mut [Setup], authority: &Authority) -> Result<Vec<Outside>, String> {
+/// Lets all nodes admit remote clients and Redis clients. Returns how the clients of each reach the
+/// others.
+pub(super) fn open_to_clients(
+    setups: &mut [Setup],
+    authority: &Authority,
+) -> Result<Vec<Outside>, String> {
     let tls = tls(authority, authority.issue_client(OUTSIDE))?;
     let nodes: Vec<SocketAddr> = setups.iter().map(|setup| setup.address).collect();
     // A node has the same port in all of its processes.
     let ports: Vec<SocketAddr> = setups.iter().map(|_| free_address()).collect();
-    let others = |all: &[SocketAddr], own| all.iter().copied().filter(|other| *other != own).collect();
+    let others =
+        |all: &[SocketAddr], own| all.iter().copied().filter(|other| *other != own).collect();
     let mut outside = Vec::new();
     for (setup, port) in setups.iter_mut().zip(&ports) {
         setup.config.redis = diskeyval_mio::Redis::listen(&port.ip().to_string(), port.port()).ok();
-        setup.config.clients.push(ClientAccess::to_write(OUTSIDE).map_err(|error| error.to_string())?);
+        setup
+            .config
+            .clients
+            .push(ClientAccess::to_write(OUTSIDE).map_err(|error| error.to_string())?);
         let nodes = others(&nodes, setup.address);
         outside.push(Outside { nodes, redis: others(&ports, *port), tls: tls.clone() });
     }
@@ -66,7 +77,11 @@ pub(super) fn open_to_clients(setups: &mut [Setup], authority: &Authority) -> Re
 }
 
 impl Equipment for Equipped {
-    fn start_node(&self, listener: TcpListener, config: Config) -> Result<Arc<dyn Node>, StartError> {
+    fn start_node(
+        &self,
+        listener: TcpListener,
+        config: Config,
+    ) -> Result<Arc<dyn Node>, StartError> {
         match self.adapter {
             Adapter::Mio => Standard.start_node(listener, config),
             Adapter::Smol => {
@@ -83,7 +98,9 @@ impl Equipment for Equipped {
         }
         let mut config = ClientConfig::new(OUTSIDE).map_err(|error| error.to_string())?;
         for node in &outside.nodes {
-            config = config.node(&node.ip().to_string(), node.port()).map_err(|error| error.to_string())?;
+            config = config
+                .node(&node.ip().to_string(), node.port())
+                .map_err(|error| error.to_string())?;
         }
         config.tls = Some(outside.tls.clone());
         Ok(Box::new(Client::connect(config).map_err(|error| error.to_string())?))

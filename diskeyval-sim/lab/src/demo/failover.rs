@@ -122,7 +122,10 @@ fn round(interrupt: &Interrupt, memory: bool) -> Result<Round, Halt> {
     let killed = clock::now();
     cluster.kill(leader)?;
     cluster.wait("a new leader", |cluster| {
-        cluster.leaders().last_key_value().is_some_and(|(&now, &other)| now > term && other != leader)
+        cluster
+            .leaders()
+            .last_key_value()
+            .is_some_and(|(&now, &other)| now > term && other != leader)
     })?;
     written(&mut cluster, writer, WRITES)?;
     let end = clock::now();
@@ -156,7 +159,8 @@ fn figures(rounds: &[Round], longest: Duration) -> Figures {
     let (upper, lower) = (pauses[pauses.len() / 2], pauses[(pauses.len() - 1) / 2]);
     let (median, worst) = (lower.midpoint(upper), pauses.last().copied().unwrap_or(upper));
     let limits = (clock::nanos(longest * LIMITS.0), clock::nanos(longest * LIMITS.1));
-    let sum = |count: &dyn Fn(&Checked) -> usize| rounds.iter().map(|round| count(&round.checked)).sum();
+    let sum =
+        |count: &dyn Fn(&Checked) -> usize| rounds.iter().map(|round| count(&round.checked)).sum();
     Figures {
         rounds: rounds.len(),
         median_ms: rounded(clock::millis(median)),
@@ -203,7 +207,8 @@ fn result(figures: &Figures) -> Result<(), String> {
     }
     if !figures.within_limits {
         return Err(format!(
-            "no write succeeded for too long: median {:.0} ms, worst {:.0} ms (limits: {:.0} and {:.0} ms)",
+            "no write succeeded for too long: median {:.0} ms, worst {:.0} ms (limits: {:.0} and \
+             {:.0} ms)",
             figures.median_ms, figures.worst_ms, figures.median_limit_ms, figures.worst_limit_ms
         ));
     }

@@ -1,7 +1,7 @@
 //! The scenarios that the demo of the command lacks.
 //!
-//! `--reshape`, `--mixed`, `--remote` and `--delay-ms` vary that demo, and can be combined. `--discover` and `failover` run
-//! clusters of their own.
+//! `--reshape`, `--mixed`, `--remote` and `--delay-ms` vary that demo, and can be combined.
+//! `--discover` and `failover` run clusters of their own.
 
 mod args;
 #[cfg(unix)]
@@ -36,12 +36,14 @@ pub(crate) fn run(args: &ScenarioArgs) -> Result<(), Failure> {
         #[cfg(unix)]
         return discovery::run(args);
         #[cfg(not(unix))]
-        return Err(Failure::input("--discover needs Linux with user namespaces: run the demo without it"));
+        return Err(Failure::input(
+            "--discover needs Linux with user namespaces: run the demo without it",
+        ));
     }
     if args.reshape && usize::from(args.demo.nodes) + NEWCOMERS > MAX_MEMBERS {
         return Err(Failure::input(format!(
-            "--reshape adds {NEWCOMERS} nodes to --nodes, and a cluster has at most {MAX_MEMBERS}: \
-             use --nodes {} or fewer",
+            "--reshape adds {NEWCOMERS} nodes to --nodes, and a cluster has at most \
+             {MAX_MEMBERS}: use --nodes {} or fewer",
             MAX_MEMBERS - NEWCOMERS
         )));
     }
@@ -116,7 +118,8 @@ impl Scenario for Variations<'_> {
             }
         }
         if self.args.mixed {
-            let led = |adapter| leaders.iter().filter(|leader| self.adapter(**leader) == adapter).count();
+            let led =
+                |adapter| leaders.iter().filter(|leader| self.adapter(**leader) == adapter).count();
             let terms = BTreeMap::from([("mio", led(Adapter::Mio)), ("smol", led(Adapter::Smol))]);
             let remark = format!("{} on mio, {} on smol", terms["mio"], terms["smol"]);
             findings.rows.push(("terms led", leaders.len(), remark));

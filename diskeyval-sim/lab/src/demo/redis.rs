@@ -50,7 +50,9 @@ impl Store for Redis {
 
     fn compare_and_set(&mut self, key: &str, expect: Option<&str>, value: &str) -> Answer<bool> {
         let Some(expect) = expect else {
-            return self.ask(&["SET", key, value, "NX"]).map(|reply| (matches!(reply, Reply::Done), None));
+            return self
+                .ask(&["SET", key, value, "NX"])
+                .map(|reply| (matches!(reply, Reply::Done), None));
         };
         // Nothing has an effect before EXEC.
         let unsent = |_| REFUSED;
@@ -80,7 +82,8 @@ impl Redis {
         };
         let mut request = format!("*{}\r\n", words.len());
         words.iter().for_each(|word| request += &format!("${}\r\n{word}\r\n", word.len()));
-        let reply = connection.get_mut().write_all(request.as_bytes()).and_then(|()| read(&mut connection));
+        let reply =
+            connection.get_mut().write_all(request.as_bytes()).and_then(|()| read(&mut connection));
         match reply {
             Ok(Ok(reply)) => {
                 self.connection = Some(connection);
@@ -106,7 +109,9 @@ fn read(from: &mut impl BufRead) -> io::Result<Result<Reply, String>> {
     let mut line = String::new();
     from.read_line(&mut line)?;
     let number = || {
-        line.get(1..).and_then(|text| text.trim_end().parse::<i64>().ok()).ok_or(io::ErrorKind::InvalidData)
+        line.get(1..)
+            .and_then(|text| text.trim_end().parse::<i64>().ok())
+            .ok_or(io::ErrorKind::InvalidData)
     };
     Ok(Ok(match line.bytes().next() {
         Some(b'+') => Reply::Done,

@@ -1,5 +1,5 @@
-//! Membership changes while clients write and nodes are killed: from three members to five and back,
-//! repeatedly.
+//! Membership changes while clients write and nodes are killed: from three members to five and
+//! back, repeatedly.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, TryRecvError};
@@ -79,13 +79,19 @@ impl Reshaper {
         }
     }
 
-    /// Returns `true` while there must be no faults, so that any election is caused by a removed node.
+    /// Returns `true` while there must be no faults, so that any election is caused by a removed
+    /// node.
     pub(super) fn wants_peace(&self) -> bool {
         matches!(self.steps.front(), Some(Step::RestartRemoved | Step::CheckRemoved))
     }
 
-    /// Performs the next step if it is due, and returns its description. `is_peaceful`: there is no fault.
-    pub(super) fn act(&mut self, cluster: &mut Cluster, is_peaceful: bool) -> Result<Option<String>, Halt> {
+    /// Performs the next step if it is due, and returns its description. `is_peaceful`: there is no
+    /// fault.
+    pub(super) fn act(
+        &mut self,
+        cluster: &mut Cluster,
+        is_peaceful: bool,
+    ) -> Result<Option<String>, Halt> {
         if self.asked.is_some() {
             return self.go_on(cluster);
         }
@@ -136,7 +142,11 @@ impl Reshaper {
     }
 
     /// Completes the current cycle, so that there are as many members as at the start.
-    pub(super) fn complete(&mut self, cluster: &mut Cluster, tell: &dyn Fn(&str)) -> Result<(), Halt> {
+    pub(super) fn complete(
+        &mut self,
+        cluster: &mut Cluster,
+        tell: &dyn Fn(&str),
+    ) -> Result<(), Halt> {
         while !self.steps.is_empty() {
             self.next = Instant::now();
             if let Some(happened) = self.act(cluster, true)? {
@@ -151,7 +161,8 @@ impl Reshaper {
         // A removed node has to get its answer as well.
         let first = matches!(step, Step::RemoveLeader | Step::RemoveAny).then_some(target);
         let since = Instant::now();
-        self.asked = Some(Asked { step, target, change, first, answer: None, is_done: false, since });
+        self.asked =
+            Some(Asked { step, target, change, first, answer: None, is_done: false, since });
     }
 
     fn go_on(&mut self, cluster: &mut Cluster) -> Result<Option<String>, Halt> {
@@ -168,14 +179,16 @@ impl Reshaper {
             match asked.answer.as_ref().map(Receiver::try_recv) {
                 Some(Err(TryRecvError::Empty)) => return Ok(None),
                 Some(Ok(Ok(_))) => asked.is_done = true,
-                // The node has refused, or was killed. The same request can be sent to any node again.
+                // The node has refused, or was killed. The same request can be sent to any node
+                // again.
                 None | Some(Ok(Err(_)) | Err(TryRecvError::Disconnected)) => {
                     let serving = cluster.serving();
                     if serving.is_empty() {
                         return Ok(None);
                     }
                     let any = serving[self.dice.place(serving.len())];
-                    let whom = asked.first.take().filter(|first| serving.contains(first)).unwrap_or(any);
+                    let whom =
+                        asked.first.take().filter(|first| serving.contains(first)).unwrap_or(any);
                     asked.answer = Some(cluster.ask_for_change(whom, asked.change.clone()));
                     return Ok(None);
                 }

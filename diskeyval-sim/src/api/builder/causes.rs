@@ -1,8 +1,10 @@
 //! Finds the faults that the failure of a program needs.
 //!
-//! Any fault shifts the timing of all that follows, so a failure often disappears with a fault that has not caused it. Therefore:
+//! Any fault shifts the timing of all that follows, so a failure often disappears with a fault that
+//! has not caused it. Therefore:
 //!
-//! 1. The plan is replaced by that of another seed which has no faults or few, and fails at the same assertion.
+//! 1. The plan is replaced by that of another seed which has no faults or few, and fails at the
+//!    same assertion.
 //! 2. The last faults are left out first, since they shift nothing before them.
 //! 3. A plan without some kinds of faults gets several tries, with other noise.
 //! 4. Ordinary shrinking follows, until it stalls.
@@ -38,7 +40,8 @@ fn tries_of(simulated: Duration) -> u64 {
 }
 
 impl Sim {
-    /// Returns the settings to repeat a failure with. Where a test was stuck, they do not wait again whether it only sleeps.
+    /// Returns the settings to repeat a failure with. Where a test was stuck, they do not wait
+    /// again whether it only sleeps.
     pub(super) fn to_repeat(&self, violation: &Violation, calls: &Calls) -> Sim {
         let slept = u32::try_from(calls.slept.as_secs()).ok().filter(|_| violation.rule == "P1");
         Sim {
@@ -48,7 +51,8 @@ impl Sim {
         }
     }
 
-    /// Looks for a later seed that fails at the same assertion: without its faults, or else with few.
+    /// Looks for a later seed that fails at the same assertion: without its faults, or else with
+    /// few.
     pub(super) fn simpler_failure<P: Program>(
         &self,
         failure: &Outcome,
@@ -58,16 +62,21 @@ impl Sim {
         let tries = STALLED.min(self.tries) / tries_of(failure.simulated);
         let plans = |count| (1..=count).map(|nth| self.plan(failure.seed.wrapping_add(nth)));
         let without_faults = plans(tries / 3).map(|plan| Plan {
-            deeds: plan.deeds.iter().filter(|deed| kind_of(deed, &plan).is_none()).cloned().collect(),
+            deeds: plan
+                .deeds
+                .iter()
+                .filter(|deed| kind_of(deed, &plan).is_none())
+                .cloned()
+                .collect(),
             setting: Setting { rest: Rest::Fine, reshape: None, late: Vec::new(), ..plan.setting },
         });
         let has_few = |plan: &Plan| plan.deeds.len() <= FEW_FAULTS;
-        without_faults.chain(plans(if has_few(&failure.plan) { 0 } else { tries }).filter(has_few)).find(
-            |plan| {
+        without_faults
+            .chain(plans(if has_few(&failure.plan) { 0 } else { tries }).filter(has_few))
+            .find(|plan| {
                 let found = self.ran(plan, &mut fresh(), Vec::new(), None).violation;
                 found.is_some_and(|found| identity(&found) == identity(violation))
-            },
-        )
+            })
     }
 }
 
@@ -79,7 +88,9 @@ fn kind_of(deed: &Deed, plan: &Plan) -> Option<&'static str> {
 }
 
 fn kinds_of(plan: &Plan) -> Vec<&'static str> {
-    Vec::from_iter(plan.deeds.iter().filter_map(|deed| kind_of(deed, plan)).collect::<SmallSet<_>>())
+    Vec::from_iter(
+        plan.deeds.iter().filter_map(|deed| kind_of(deed, plan)).collect::<SmallSet<_>>(),
+    )
 }
 
 /// Returns the rule, and the place of a panic.
@@ -96,7 +107,8 @@ pub(super) fn shrink(
     mut run: impl FnMut(&Plan) -> Ran,
 ) -> Option<Shrunk> {
     let wanted = identity(first.violation.as_ref()?);
-    let (mut tried, spent, mut left, all) = (0_u64, Cell::new(0), plan.deeds.len(), plan.deeds.len());
+    let (mut tried, spent, mut left, all) =
+        (0_u64, Cell::new(0), plan.deeds.len(), plan.deeds.len());
     let stalls_at = Cell::new(STALLED);
     let mut run = |plan: &Plan| {
         let mut ran = run(plan);
@@ -107,7 +119,8 @@ pub(super) fn shrink(
         }
         if tried.is_multiple_of(25) {
             progress::show(&format!(
-                "shrinking a failure: {left} of {all} faults and requests are left after {tried} tries"
+                "shrinking a failure: {left} of {all} faults and requests are left after {tried} \
+                 tries"
             ));
         }
         tried += 1;
@@ -126,8 +139,9 @@ pub(super) fn shrink(
     }
     // Leaves out all kinds, then halves of them, and so on.
     let mut groups = vec![kinds_of(&best.0)];
-    while let Some(mut kinds) =
-        groups.pop().filter(|kinds| !kinds.is_empty() && spent.get() < stalls_at.get().min(tries / 2))
+    while let Some(mut kinds) = groups
+        .pop()
+        .filter(|kinds| !kinds.is_empty() && spent.get() < stalls_at.get().min(tries / 2))
     {
         let mut fewer = best.0.clone();
         fewer.deeds.retain(|deed| kind_of(deed, plan).is_none_or(|kind| !kinds.contains(&kind)));
@@ -142,32 +156,42 @@ pub(super) fn shrink(
         }
     }
     stalls_at.set(spent.get() + STALLED);
-    let plain = Plan { setting: Setting { reshape: None, ..best.0.setting.clone() }, ..best.0.clone() };
+    let plain =
+        Plan { setting: Setting { reshape: None, ..best.0.setting.clone() }, ..best.0.clone() };
     if plain != best.0
         && plain.check().is_ok()
         && !kinds_of(&plain).contains(&"reshape")
         && spent.get() < tries
     {
-        best = Some(run(&plain)).filter(|ran| ran.violation.is_some()).map_or(best, |ran| (plain, ran));
+        best = Some(run(&plain))
+            .filter(|ran| ran.violation.is_some())
+            .map_or(best, |ran| (plain, ran));
     }
     let mut known = Some(best.1);
-    let shrunk = shrink_by(&best.0, &mut |plan| known.take().unwrap_or_else(|| run(plan)), &mut |_| {
-        spent.get() < stalls_at.get().min(tries)
-    })?;
+    let shrunk =
+        shrink_by(&best.0, &mut |plan| known.take().unwrap_or_else(|| run(plan)), &mut |_| {
+            spent.get() < stalls_at.get().min(tries)
+        })?;
     Some(Shrunk { tried, ..shrunk })
 }
 
 /// Names the faults of a plan that was shrunk, in a sentence.
 pub(super) fn describe(plan: &Plan, is_cut_short: bool) -> String {
-    let mut needs: Vec<String> = kinds_of(plan).into_iter().map(|kind| format!("`{kind}`")).collect();
+    let mut needs: Vec<String> =
+        kinds_of(plan).into_iter().map(|kind| format!("`{kind}`")).collect();
     let setting = &plan.setting;
     let others = [
         (Discovery::of(plan).is_some(), "a rollout with discovery"),
         (setting.founders() < setting.nodes, "a node that is no member"),
         (!setting.late.is_empty(), "a node that starts late"),
-        (setting.rest != Rest::Fine && setting.core.len() < setting.nodes, "a node that does not recover"),
+        (
+            setting.rest != Rest::Fine && setting.core.len() < setting.nodes,
+            "a node that does not recover",
+        ),
     ];
-    needs.extend(others.into_iter().filter(|(is_needed, _)| *is_needed).map(|(_, what)| what.into()));
+    needs.extend(
+        others.into_iter().filter(|(is_needed, _)| *is_needed).map(|(_, what)| what.into()),
+    );
     let some = if needs.len() > 3 || is_cut_short && needs.len() > 1 { "some of " } else { "" };
     format!(
         "The failure needs {some}{}.",

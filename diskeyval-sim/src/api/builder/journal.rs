@@ -55,9 +55,11 @@ impl Journal {
         });
         let other = if one == other { "that call had other values" } else { &other };
         Some(format!(
-            "{DIFFERS} In one run, {one}; in the next, {other}. Other keys or values come from the system's random \
-             numbers or time (use `node.random_id()` and `node.time_of_day()`), or from the order of a `HashMap`. Another order of calls \
-             comes from `select!` or a `watch` channel of tokio (build with RUSTFLAGS=\"--cfg tokio_unstable\", or say `biased;`)."
+            "{DIFFERS} In one run, {one}; in the next, {other}. Other keys or values come from \
+             the system's random numbers or time (use `node.random_id()` and \
+             `node.time_of_day()`), or from the order of a `HashMap`. Another order of calls \
+             comes from `select!` or a `watch` channel of tokio (build with RUSTFLAGS=\"--cfg \
+             tokio_unstable\", or say `biased;`)."
         ))
     }
 }
@@ -67,11 +69,23 @@ impl Checker for Journal {
         Ok(())
     }
 
-    fn asked(&mut self, at: Time, node: usize, _: Ticket, request: &Request) -> Result<(), Violation> {
+    fn asked(
+        &mut self,
+        at: Time,
+        node: usize,
+        _: Ticket,
+        request: &Request,
+    ) -> Result<(), Violation> {
         self.add(at, Place::Node(node), request)
     }
 
-    fn client_asked(&mut self, at: Time, client: u64, _: Ticket, request: &Request) -> Result<(), Violation> {
+    fn client_asked(
+        &mut self,
+        at: Time,
+        client: u64,
+        _: Ticket,
+        request: &Request,
+    ) -> Result<(), Violation> {
         self.add(at, Place::Client(client), request)
     }
 }

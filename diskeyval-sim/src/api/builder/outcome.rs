@@ -26,7 +26,8 @@ pub struct Outcome {
     pub digest: u128,
     /// What happened in the run.
     pub coverage: Coverage,
-    /// All events, in order. Empty if they were not recorded ([`Builder::trace`](super::Builder::trace)).
+    /// All events, in order. Empty if they were not recorded
+    /// ([`Builder::trace`](super::Builder::trace)).
     pub notes: Vec<Note>,
 }
 
@@ -67,15 +68,16 @@ impl Outcome {
         self.notes.iter().map(|note| format!("{note}\n")).collect()
     }
 
-    /// Returns the run as a self-contained HTML page. `command` is its heading: the command that runs it
-    /// again. Returns `None` if the events were not recorded.
+    /// Returns the run as a self-contained HTML page. `command` is its heading: the command that
+    /// runs it again. Returns `None` if the events were not recorded.
     pub fn html(&self, command: &str) -> Option<String> {
         let verdict = self.violation.as_ref();
         let title = Title {
             command: command.to_owned(),
             seed: self.seed,
             settings: self.plan.setting.to_string().lines().map(ToOwned::to_owned).collect(),
-            verdict: verdict.map_or(Verdict::Passed, |violation| Verdict::Failed(violation.to_string())),
+            verdict: verdict
+                .map_or(Verdict::Passed, |violation| Verdict::Failed(violation.to_string())),
         };
         let nodes = self.plan.setting.nodes;
         (!self.notes.is_empty()).then(|| picture::draw(&title, nodes, &self.notes))

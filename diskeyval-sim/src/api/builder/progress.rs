@@ -2,7 +2,8 @@
 
 use std::io::{self, Write};
 
-/// Writes a line now. The harness of tests would keep what `eprintln!` prints until the test has ended.
+/// Writes a line now. The harness of tests would keep what `eprintln!` prints until the test has
+/// ended.
 pub(super) fn show(line: &str) {
     _ = writeln!(io::stderr(), "{line}");
 }

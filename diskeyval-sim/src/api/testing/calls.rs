@@ -46,10 +46,15 @@ fn swap(expect: &Expect, value: Option<&Bytes>) -> Option<Action> {
         Expect::Value(value) => Some(text(value)),
         Expect::Revision(_) => return None,
     };
-    Some(Action::CompareAndSet { expect, value: value.map(|value| text(value)), outcome: Outcome::Unknown })
+    Some(Action::CompareAndSet {
+        expect,
+        value: value.map(|value| text(value)),
+        outcome: Outcome::Unknown,
+    })
 }
 
-/// Returns the keys that a request reads alone or changes, each with its action if a history has one.
+/// Returns the keys that a request reads alone or changes, each with its action if a history has
+/// one.
 fn actions(request: &Request) -> Vec<(Bytes, Option<Action>)> {
     let (key, action) = match request {
         // It promises no more than its revision.
@@ -58,8 +63,12 @@ fn actions(request: &Request) -> Vec<(Bytes, Option<Action>)> {
         Request::Write(Command::Set { key, value }) => {
             (key, Some(Action::Set { value: text(value), outcome: Outcome::Unknown }))
         }
-        Request::Write(Command::Delete { key }) => (key, Some(Action::Delete { outcome: Outcome::Unknown })),
-        Request::Write(Command::CompareAndSet { key, expect, value }) => (key, swap(expect, Some(value))),
+        Request::Write(Command::Delete { key }) => {
+            (key, Some(Action::Delete { outcome: Outcome::Unknown }))
+        }
+        Request::Write(Command::CompareAndSet { key, expect, value }) => {
+            (key, swap(expect, Some(value)))
+        }
         Request::Batch(batch) => return actions_of_batch(batch),
         _ => return Vec::new(),
     };
@@ -72,7 +81,9 @@ fn actions_of_batch(batch: &Batch) -> Vec<(Bytes, Option<Action>)> {
         (1, Effect::Set(value, Expiry::Keep | Expiry::Never), Needs::Like(expect)) => {
             (op.key.clone(), swap(expect, Some(value)))
         }
-        (1, Effect::Delete, Needs::Like(expect @ Expect::Value(_))) => (op.key.clone(), swap(expect, None)),
+        (1, Effect::Delete, Needs::Like(expect @ Expect::Value(_))) => {
+            (op.key.clone(), swap(expect, None))
+        }
         _ => (op.key, None),
     };
     changes.map(action).collect()
@@ -97,8 +108,14 @@ impl CallLog for Calls {
             let key = text(&key);
             match action {
                 Some(action) => {
-                    let operation =
-                        Operation { client, key, action, call: at.0, returned: None, revision: None };
+                    let operation = Operation {
+                        client,
+                        key,
+                        action,
+                        call: at.0,
+                        returned: None,
+                        revision: None,
+                    };
                     self.operations.insert(ticket, operation);
                 }
                 None => _ = self.left_out.insert(key),
@@ -119,13 +136,19 @@ impl CallLog for Calls {
             (Action::Get { outcome: read }, Answer::Read(result)) => {
                 *read = outcome(result, |found| found.as_ref().map(|found| text(&found.value)));
             }
-            (Action::Set { outcome: set, .. }, Answer::Written(result)) => *set = outcome(result, |_| ()),
+            (Action::Set { outcome: set, .. }, Answer::Written(result)) => {
+                *set = outcome(result, |_| ())
+            }
             (
-                Action::Delete { outcome: changed } | Action::CompareAndSet { outcome: changed, .. },
+                Action::Delete { outcome: changed }
+                | Action::CompareAndSet { outcome: changed, .. },
                 Answer::Written(result),
             ) => {
                 *changed = outcome(result, |written| {
-                    matches!(written, Written::Swapped { .. } | Written::Deleted { found: true, .. })
+                    matches!(
+                        written,
+                        Written::Swapped { .. } | Written::Deleted { found: true, .. }
+                    )
                 });
             }
             (Action::CompareAndSet { outcome: changed, .. }, Answer::Batched(result)) => {

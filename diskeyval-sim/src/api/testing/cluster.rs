@@ -21,8 +21,9 @@ pub(super) type Service = Box<dyn Fn(Handle) -> Task>;
 
 /// The simulated cluster, as a test sees it.
 ///
-/// Its methods take functions of a node or client. That is a `diskeyval_smol::Node`, `Client` or `AnyStore`, or any other type that is
-/// made from a [`Handle`]. All its calls and timers are simulated, except for certificates.
+/// Its methods take functions of a node or client. That is a `diskeyval_smol::Node`, `Client` or
+/// `AnyStore`, or any other type that is made from a [`Handle`]. All its calls and timers are
+/// simulated, except for certificates.
 #[derive(Clone)]
 pub struct Cluster {
     shared: Rc<Shared>,
@@ -65,7 +66,11 @@ impl Shared {
     pub(super) fn new() -> Shared {
         let calls = Rc::<RefCell<Calls>>::default();
         Shared {
-            executor: Rc::new(Executor { log: Some(calls.clone()), is_of_user: true, ..Executor::default() }),
+            executor: Rc::new(Executor {
+                log: Some(calls.clone()),
+                is_of_user: true,
+                ..Executor::default()
+            }),
             asked: RefCell::default(),
             calls,
             has_recovered: Cell::new(false),
@@ -83,7 +88,8 @@ impl Shared {
 
     /// Notes what the test waits for, until the result is dropped.
     fn note_wait(&self, what: impl FnOnce() -> String) -> Option<Rc<str>> {
-        let (wait, mut waits) = (Rc::<str>::from(self.is_in_test.get().then(what)?), self.waits.borrow_mut());
+        let (wait, mut waits) =
+            (Rc::<str>::from(self.is_in_test.get().then(what)?), self.waits.borrow_mut());
         waits.retain(|other| Rc::strong_count(other) > 1);
         waits.push(wait.clone());
         Some(wait)
@@ -111,22 +117,27 @@ impl Cluster {
         })
     }
 
-    /// Returns the cluster as a platform runs it. The function of [`on_each_node`](Cluster::on_each_node),
-    /// [`roll_out`](Cluster::roll_out), [`on_new_client`](Cluster::on_new_client) or [`roll_out_clients`](Cluster::roll_out_clients) is
-    /// then the `main` of its process:
+    /// Returns the cluster as a platform runs it. The function of
+    /// [`on_each_node`](Cluster::on_each_node), [`roll_out`](Cluster::roll_out),
+    /// [`on_new_client`](Cluster::on_new_client) or [`roll_out_clients`](Cluster::roll_out_clients)
+    /// is then the `main` of its process:
     ///
-    /// - When the function returns, the process exits with all its tasks, and starts again within a second. If the cluster cannot do
-    ///   without the node, or the faults are over, the node runs on meanwhile.
-    /// - When the process is killed, none of its destructors runs during the test. So its channels stay open, as the connections of a
-    ///   lost machine do, and a mutex that it shares with the test stays locked.
+    /// - When the function returns, the process exits with all its tasks, and starts again within a
+    ///   second. If the cluster cannot do without the node, or the faults are over, the node runs
+    ///   on meanwhile.
+    /// - When the process is killed, none of its destructors runs during the test. So its channels
+    ///   stay open, as the connections of a lost machine do, and a mutex that it shares with the
+    ///   test stays locked.
     #[must_use = "only the functions that are started through the result are supervised"]
     pub fn supervised(&self) -> Cluster {
         Cluster { role: Role::Main, ..self.clone() }
     }
 
-    /// Runs a function in the process of each node. It is dropped when the process dies, and called again in the next one.
+    /// Runs a function in the process of each node. It is dropped when the process dies, and called
+    /// again in the next one.
     ///
-    /// For a service, prefer [`supervised`](Cluster::supervised): in production, a crash runs no destructor.
+    /// For a service, prefer [`supervised`](Cluster::supervised): in production, a crash runs no
+    /// destructor.
     pub fn on_each_node<N: From<Handle>, F: Future<Output = ()> + 'static>(
         &self,
         service: impl Fn(N) -> F + 'static,
@@ -134,9 +145,14 @@ impl Cluster {
         self.shared.asked.borrow_mut().services.push(vec![self.service(service)]);
     }
 
-    /// As [`on_each_node`](Cluster::on_each_node), with a rollout: nodes start with `old`, and are replaced one by one by processes that
-    /// run `new`. In some runs, both versions stay until the end.
-    pub fn roll_out<N: From<Handle>, F: Future<Output = ()> + 'static, G: Future<Output = ()> + 'static>(
+    /// As [`on_each_node`](Cluster::on_each_node), with a rollout: nodes start with `old`, and are
+    /// replaced one by one by processes that run `new`. In some runs, both versions stay until the
+    /// end.
+    pub fn roll_out<
+        N: From<Handle>,
+        F: Future<Output = ()> + 'static,
+        G: Future<Output = ()> + 'static,
+    >(
         &self,
         old: impl Fn(N) -> F + 'static,
         new: impl Fn(N) -> G + 'static,
@@ -144,17 +160,19 @@ impl Cluster {
         self.shared.asked.borrow_mut().services.push(vec![self.service(old), self.service(new)]);
     }
 
-    /// Runs the handler of a request to your service. During faults, its client may leave: the future is then dropped at one of its
-    /// `await`s, as a server does, and this returns `None`.
+    /// Runs the handler of a request to your service. During faults, its client may leave: the
+    /// future is then dropped at one of its `await`s, as a server does, and this returns `None`.
     pub async fn request<T>(&self, handler: impl Future<Output = T>) -> Option<T> {
         let (mut handler, executor) = (pin!(handler), &self.shared.executor);
         let leaves = || {
             let dropping = executor.dropping.borrow();
-            let Some(mut system) = dropping.as_ref().map(|context| context.system()) else { return false };
+            let Some(mut system) = dropping.as_ref().map(|context| context.system()) else {
+                return false;
+            };
             let leaves = system.random().is_multiple_of(6);
-            system
-                .rare_outcomes
-                .extend(leaves.then(|| "dropped the future of a request, whose client had left".into()));
+            system.rare_outcomes.extend(
+                leaves.then(|| "dropped the future of a request, whose client had left".into()),
+            );
             leaves
         };
         poll_fn(|context| match handler.as_mut().poll(context) {
@@ -164,11 +182,12 @@ impl Cluster {
         .await
     }
 
-    /// Starts a remote client, and runs a function in its process. It is dropped when the process dies, and called again in the next
-    /// one.
+    /// Starts a remote client, and runs a function in its process. It is dropped when the process
+    /// dies, and called again in the next one.
     ///
-    /// The client has a name of its own, an instance and all rights. It gets SIGTERM only if it has called `end_on_signals`. For the
-    /// replicas of a service, prefer [`roll_out_clients`](Cluster::roll_out_clients).
+    /// The client has a name of its own, an instance and all rights. It gets SIGTERM only if it has
+    /// called `end_on_signals`. For the replicas of a service, prefer
+    /// [`roll_out_clients`](Cluster::roll_out_clients).
     ///
     /// # Panics
     /// If the test has 16 clients already.
@@ -178,14 +197,19 @@ impl Cluster {
     ) {
         let mut asked = self.shared.asked.borrow_mut();
         let number = CLIENTS_OF_TESTS.start + asked.clients;
-        assert!(CLIENTS_OF_TESTS.contains(&number), "a test can have {} remote clients", asked.clients);
+        assert!(
+            CLIENTS_OF_TESTS.contains(&number),
+            "a test can have {} remote clients",
+            asked.clients
+        );
         asked.clients += 1;
         asked.new_clients.push((number, Vec::new(), vec![self.service(service)]));
     }
 
-    /// Starts `count` replicas of a service, each with a remote client as production has it: all have the name of the rules in `access`
-    /// and only its rights, and none has an instance. They start with `old`. In most runs, a rollout gives each of them SIGTERM, and
-    /// starts it again with `new`. The write of a replica may arrive after its lock has passed on.
+    /// Starts `count` replicas of a service, each with a remote client as production has it: all
+    /// have the name of the rules in `access` and only its rights, and none has an instance. They
+    /// start with `old`. In most runs, a rollout gives each of them SIGTERM, and starts it again
+    /// with `new`. The write of a replica may arrive after its lock has passed on.
     ///
     /// ```
     /// use diskeyval_core::ClientAccess;
@@ -201,7 +225,8 @@ impl Cluster {
     /// ```
     ///
     /// # Panics
-    /// If the rules are none, or have `*` or different names; or if the test would have more than 16 replicas.
+    /// If the rules are none, or have `*` or different names; or if the test would have more than
+    /// 16 replicas.
     pub fn roll_out_clients<
         C: From<Handle>,
         F: Future<Output = ()> + 'static,
@@ -214,10 +239,13 @@ impl Cluster {
         new: impl Fn(C) -> G + 'static,
     ) {
         let access = Vec::from_iter(access);
-        let has_one_name = access
-            .first()
-            .is_some_and(|first| first.name != "*" && access.iter().all(|rule| rule.name == first.name));
-        assert!(has_one_name, "replicas need at least one rule, and all rules need the name of their client");
+        let has_one_name = access.first().is_some_and(|first| {
+            first.name != "*" && access.iter().all(|rule| rule.name == first.name)
+        });
+        assert!(
+            has_one_name,
+            "replicas need at least one rule, and all rules need the name of their client"
+        );
         let (old, new, mut asked) = (Rc::new(old), Rc::new(new), self.shared.asked.borrow_mut());
         for _ in 0..count {
             let number = REPLICA_CLIENTS.start + asked.replicas;
@@ -227,14 +255,17 @@ impl Cluster {
                 asked.replicas
             );
             let (old, new) = (old.clone(), new.clone());
-            let versions =
-                vec![self.service(move |client| old(client)), self.service(move |client| new(client))];
+            let versions = vec![
+                self.service(move |client| old(client)),
+                self.service(move |client| new(client)),
+            ];
             asked.replicas += 1;
             asked.new_clients.push((number, access.clone(), versions));
         }
     }
 
-    /// Runs a function in the process of the leader, as soon as there is one. Returns `None` if that process dies first.
+    /// Runs a function in the process of the leader, as soon as there is one. Returns `None` if
+    /// that process dies first.
     pub async fn on_leader<N: From<Handle>, F: Future<Output: 'static> + 'static>(
         &self,
         call: impl FnOnce(N) -> F + 'static,
@@ -246,8 +277,8 @@ impl Cluster {
         result.await
     }
 
-    /// Runs a future beside the caller, in the same process: it is paused with that process, and dies with it. Unlike with
-    /// `tokio::spawn`, the future need not be `Send`.
+    /// Runs a future beside the caller, in the same process: it is paused with that process, and
+    /// dies with it. Unlike with `tokio::spawn`, the future need not be `Send`.
     pub fn spawn<T: 'static>(&self, future: impl Future<Output = T> + 'static) -> JoinHandle<T> {
         let (sender, result) = JoinHandle::new(&self.shared);
         self.shared.executor.spawned.borrow_mut().push(sender.task(future));
@@ -260,7 +291,8 @@ impl Cluster {
         result
     }
 
-    /// Waits until the faults are over, and a majority serves again. The other nodes may stay down, cut off, or outside the cluster.
+    /// Waits until the faults are over, and a majority serves again. The other nodes may stay down,
+    /// cut off, or outside the cluster.
     pub async fn recovered(&self) {
         let check = poll_fn(|context| {
             if self.shared.has_recovered.get() {
@@ -275,7 +307,8 @@ impl Cluster {
         check.await;
     }
 
-    /// Returns the simulated time since the start of the run. No process could know it: a service uses the clock of its node.
+    /// Returns the simulated time since the start of the run. No process could know it: a service
+    /// uses the clock of its node.
     pub fn now(&self) -> Duration {
         Duration::from_nanos(self.outside.now().as_nanos())
     }
@@ -286,16 +319,18 @@ impl Cluster {
         self.outside.sleep(span).await;
     }
 
-    /// Returns the calls of all nodes and clients so far, for [`check`](crate::check), which needs a different value in each write.
+    /// Returns the calls of all nodes and clients so far, for [`check`](crate::check), which needs
+    /// a different value in each write.
     ///
-    /// The history has the keys that were only changed by `set`, `delete`, and comparisons of their values. It has every read of such a
-    /// key, so the checker also finds a stale `Read::Local`.
+    /// The history has the keys that were only changed by `set`, `delete`, and comparisons of their
+    /// values. It has every read of such a key, so the checker also finds a stale `Read::Local`.
     pub fn history(&self) -> History {
         self.shared.calls.borrow().history()
     }
 }
 
-/// The result of a task of [`Cluster::spawn`]; `None` if its process has died first. Dropping this lets the task go on.
+/// The result of a task of [`Cluster::spawn`]; `None` if its process has died first. Dropping this
+/// lets the task go on.
 pub struct JoinHandle<T> {
     slot: Rc<RefCell<Slot<T>>>,
     shared: Rc<Shared>,
@@ -340,9 +375,16 @@ impl<T> Drop for Sender<T> {
 
 impl<T> JoinHandle<T> {
     fn new(shared: &Rc<Shared>) -> (Sender<T>, JoinHandle<T>) {
-        let slot =
-            Rc::new(RefCell::new(Slot { result: None, is_finished: false, waker: None, is_of_test: false }));
-        (Sender(slot.clone(), shared.clone()), JoinHandle { slot, shared: shared.clone(), wait: None })
+        let slot = Rc::new(RefCell::new(Slot {
+            result: None,
+            is_finished: false,
+            waker: None,
+            is_of_test: false,
+        }));
+        (
+            Sender(slot.clone(), shared.clone()),
+            JoinHandle { slot, shared: shared.clone(), wait: None },
+        )
     }
 
     /// Returns `true` if the task has ended, or has died with its process.

@@ -154,8 +154,10 @@ const HUNT_HELP: &str = "\
 Examples:
   sim hunt --seeds 0..2000
   sim hunt --seeds 5000.. --time-limit 10m    as many seeds as fit into ten minutes
-  sim hunt --seeds discovery:0..500           only runs of one kind: load, programs, discovery, pressure, stops, init or ranges
-The last lines are a table of the events that the runs have reached, and a list of those that none has reached.
+  sim hunt --seeds discovery:0..500           only runs of one kind: load, programs, discovery, \
+                         pressure, stops, init or ranges
+The last lines are a table of the events that the runs have reached, and a list of those that none \
+                         has reached.
 Only a violation fails a hunt, unless you add --require-coverage.";
 
 const CHECK_HELP: &str = "\
@@ -175,11 +177,15 @@ Examples:
   sim mutants --only no-read-round --trace trace.txt
   sim mutants --recorded --search-for 20s
   sim mutants --only silence-shrinks --seeds discovery:0..10000
-Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. `cargo sim` has that
+Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. \
+                            `cargo sim` has that
 feature; without it, this command builds itself again from its sources.
-A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases of its kind (seeds,
-values of the schedule's noise, crash states or corruption), then in all other kinds. Only a mutant that survives fails.
---renew replaces such a hint by an exact schedule where it can, which a change of timing does not make stale.";
+A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases \
+                            of its kind (seeds,
+values of the schedule's noise, crash states or corruption), then in all other kinds. Only a \
+                            mutant that survives fails.
+--renew replaces such a hint by an exact schedule where it can, which a change of timing does not \
+                            make stale.";
 
 const IMAGES_HELP: &str = "\
 Examples:
@@ -205,14 +211,16 @@ pub(crate) struct WishArgs {
     /// The length of the fault phase, in simulated time: 20s, 1.5s, 800ms; drawn otherwise.
     #[arg(long, value_name = "SPAN", value_parser = parse_time)]
     pub(crate) time: Option<Duration>,
-    /// The kinds of faults: names with commas, `all`, `none`, or `help` for the list; drawn otherwise.
+    /// The kinds of faults: names with commas, `all`, `none`, or `help` for the list; drawn
+    /// otherwise.
     #[arg(long, value_name = "LIST")]
     pub(crate) faults: Option<String>,
 }
 
 #[derive(clap::Args)]
 pub(crate) struct RunArgs {
-    /// The seed that determines the run: a number, or a kind of run and a number, as in `discovery:7`.
+    /// The seed that determines the run: a number, or a kind of run and a number, as in
+    /// `discovery:7`.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed, default_value_t = 0)]
     pub(crate) seed: u64,
     #[command(flatten)]
@@ -254,7 +262,8 @@ pub(crate) struct HuntArgs {
     /// Stop after this many seeds that fail.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) failures: usize,
-    /// Also fail if an expected event was never reached. The rarest events need several thousand seeds.
+    /// Also fail if an expected event was never reached. The rarest events need several thousand
+    /// seeds.
     #[arg(long, conflicts_with_all = ["nodes", "time", "faults"])]
     pub(crate) require_coverage: bool,
 }
@@ -301,8 +310,8 @@ pub(crate) struct ImagesArgs {
     pub(crate) which: WhichArgs,
 }
 
-// Which cases are checked, and how. This is no doc comment, since clap would print it in the help of the
-// commands.
+// Which cases are checked, and how. This is no doc comment, since clap would print it in the help
+// of the commands.
 #[derive(clap::Args)]
 pub(crate) struct WhichArgs {
     /// Check only every n-th case.
@@ -344,13 +353,16 @@ pub(crate) struct MutantsArgs {
     /// Only these mutants, with commas between their names; `help` lists them.
     #[arg(long, value_name = "NAMES")]
     pub(crate) only: Option<String>,
-    /// The number of seeds to try for each mutant (after a hint: of each kind), or the only range of seeds to search.
+    /// The number of seeds to try for each mutant (after a hint: of each kind), or the only range
+    /// of seeds to search.
     #[arg(long, value_name = "N|A..B", value_parser = parse_seeds_to_try, default_value = "10000")]
     pub(crate) seeds: SeedsToTry,
-    /// Look for a crash (`images`) or for corruption (`rot`) that finds the mutant, instead of for a seed.
+    /// Look for a crash (`images`) or for corruption (`rot`) that finds the mutant, instead of for
+    /// a seed.
     #[arg(long, value_name = "WHAT", value_parser = ["images", "rot"], conflicts_with_all = ["recorded", "table"])]
     pub(crate) by: Option<String>,
-    /// Look for the mutant with the explorer, in these scopes or schedule files, or in all ready-made scopes.
+    /// Look for the mutant with the explorer, in these scopes or schedule files, or in all
+    /// ready-made scopes.
     #[arg(long, value_name = "SCOPE", num_args = 0.., conflicts_with_all = ["by", "table", "seed", "file"])]
     pub(crate) explore: Option<Vec<String>>,
     /// The most moves in a run of the explorer. It gives up a mutant after a minute.
@@ -362,13 +374,16 @@ pub(crate) struct MutantsArgs {
     /// The same, and rewrite the hints that miss.
     #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
     pub(crate) renew: bool,
-    /// Give up a mutant after searching for this real time: 20s, 5m. `--recorded --search-for 0s` tries only the hints.
+    /// Give up a mutant after searching for this real time: 20s, 5m. `--recorded --search-for 0s`
+    /// tries only the hints.
     #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "explore")]
     pub(crate) search_for: Option<Duration>,
-    /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the sources otherwise.
+    /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the
+    /// sources otherwise.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["by", "explore", "table", "seed", "file"])]
     pub(crate) hints: Option<PathBuf>,
-    /// For each mutant, print which rule finds it first, and whether others find it without that rule.
+    /// For each mutant, print which rule finds it first, and whether others find it without that
+    /// rule.
     #[arg(long, conflicts_with = "recorded")]
     pub(crate) table: bool,
     /// Run only this seed.
@@ -415,7 +430,10 @@ fn parse_seeds(text: &str) -> Result<Seeds, String> {
 
 /// The seeds in which a mutant is searched for.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "mutants"), expect(dead_code, reason = "the build with mutants parses them again"))]
+#[cfg_attr(
+    not(feature = "mutants"),
+    expect(dead_code, reason = "the build with mutants parses them again")
+)]
 pub(crate) enum SeedsToTry {
     First(u64),
     Only(Seeds),

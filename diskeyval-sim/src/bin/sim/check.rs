@@ -18,11 +18,13 @@ pub(crate) fn check(args: &CheckArgs) -> Result<ExitCode, Failure> {
 }
 
 /// Help for a file that is no history.
-const FORM: &str = "docs/src/property-tests.md says what a history is; `sim run --history FILE` writes one";
+const FORM: &str =
+    "docs/src/property-tests.md says what a history is; `sim run --history FILE` writes one";
 
 fn read(file: &Path) -> Result<History, Failure> {
     if file == Path::new("-") {
-        return lines::read(io::stdin().lock()).map_err(|error| Failure::of_input(file, error, FORM));
+        return lines::read(io::stdin().lock())
+            .map_err(|error| Failure::of_input(file, error, FORM));
     }
     let open = File::open(file).map_err(|error| Failure::of_input(file, error, FORM))?;
     lines::read(BufReader::new(open)).map_err(|error| Failure::of_input(file, error, FORM))

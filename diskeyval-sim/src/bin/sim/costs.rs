@@ -9,9 +9,13 @@ use crate::exit::{Failure, VIOLATED, say};
 
 pub(crate) fn costs(args: &CostsArgs) -> Result<ExitCode, Failure> {
     let seeds = args.seeds.clone().unwrap_or(SEEDS);
-    let rows: Vec<_> = rows().into_iter().filter(|row| row.to_string().contains(&args.only)).collect();
+    let rows: Vec<_> =
+        rows().into_iter().filter(|row| row.to_string().contains(&args.only)).collect();
     let Some(first) = rows.first() else {
-        return Err(Failure::new(format!("no row contains {:?}; `sim costs` prints all rows", args.only)));
+        return Err(Failure::new(format!(
+            "no row contains {:?}; `sim costs` prints all rows",
+            args.only
+        )));
     };
     if args.plan {
         say(first.plan(seeds.start));

@@ -50,7 +50,8 @@ impl Failure {
 fn shortened(mut message: String) -> String {
     const KEPT: usize = 1000;
     if message.len() > 2 * KEPT {
-        let middle = message.floor_char_boundary(KEPT)..message.ceil_char_boundary(message.len() - KEPT);
+        let middle =
+            message.floor_char_boundary(KEPT)..message.ceil_char_boundary(message.len() - KEPT);
         message.replace_range(middle, "…");
     }
     message

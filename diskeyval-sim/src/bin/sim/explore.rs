@@ -66,7 +66,10 @@ pub(crate) fn scopes(wanted: &[String]) -> Result<Vec<(String, Scope)>, Failure>
         }
         let file = Path::new(name);
         let text = read_text(file).map_err(|error| Failure::of_input(file, error, &help))?;
-        Ok((name.clone(), Scope::parse(&text).map_err(|error| Failure::of_input(file, error, &help))?))
+        Ok((
+            name.clone(),
+            Scope::parse(&text).map_err(|error| Failure::of_input(file, error, &help))?,
+        ))
     };
     if wanted.is_empty() { &all } else { wanted }.iter().map(find).collect()
 }

@@ -12,8 +12,8 @@ use crate::args::{HuntArgs, list_faults};
 use crate::exit::{Failure, VIOLATED, say};
 use crate::progress::Progress;
 
-/// Every n-th seed has its whole history checked for linearizability, in addition to the checks of every
-/// step.
+/// Every n-th seed has its whole history checked for linearizability, in addition to the checks of
+/// every step.
 pub(crate) const SEARCHED: u64 = 50;
 
 pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
@@ -21,7 +21,8 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         list_faults();
         return Ok(ExitCode::SUCCESS);
     };
-    // Runs under load, and programs on the nodes, do not come to everything that the standard runs do.
+    // Runs under load, and programs on the nodes, do not come to everything that the standard runs
+    // do.
     let all = wishes == Default::default() && args.seeds.0.start < FIRST_UNDER_LOAD;
     let quarry = Quarry {
         seeds: args.seeds.0.clone(),
@@ -43,7 +44,8 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     let real = started.elapsed().as_secs_f64();
     say(&bag.coverage);
     say(format_args!(
-        "{} seeds in {real:.1} s on {} threads ({:.1} a second), {:.1} simulated hours: {:.0} simulated seconds per second and thread",
+        "{} seeds in {real:.1} s on {} threads ({:.1} a second), {:.1} simulated hours: {:.0} \
+         simulated seconds per second and thread",
         bag.seeds,
         quarry.jobs,
         bag.seeds as f64 / real,
@@ -51,7 +53,8 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         bag.simulated.as_secs_f64() / real / quarry.jobs as f64,
     ));
     say(format_args!(
-        "{} requests, {} ended as unknown; at least 4 in flight in {} runs; digest of all runs {:032x}",
+        "{} requests, {} ended as unknown; at least 4 in flight in {} runs; digest of all runs \
+         {:032x}",
         bag.asked, bag.unknown, bag.concurrent, bag.digest
     ));
     let mut passed = true;
@@ -63,7 +66,8 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     }
     let unhit = bag.coverage.unhit();
     let wished = quarry.wishes.faults.iter().flatten().map(|fault| fault.name());
-    let unused: Vec<&str> = wished.filter(|name| unhit.contains(&format!("fault: {name}"))).collect();
+    let unused: Vec<&str> =
+        wished.filter(|name| unhit.contains(&format!("fault: {name}"))).collect();
     if !unused.is_empty() {
         say(format_args!("none of these seeds has had: {}", unused.join(", ")));
     }
@@ -76,7 +80,10 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         let first = Seed(quarry.seeds.start);
         let (_, number) = first.split();
         let count = bag.seeds;
-        say(format_args!("the time limit was reached after {count} seeds: {first}..{}", number + count));
+        say(format_args!(
+            "the time limit was reached after {count} seeds: {first}..{}",
+            number + count
+        ));
     }
     if passed {
         say("no rule is violated");
@@ -90,20 +97,27 @@ pub(crate) fn jobs(wanted: Option<u16>) -> usize {
     wanted.map_or_else(|| available_parallelism().map_or(1, Into::into), Into::into)
 }
 
-/// Divides cases into as many parts as there are threads. `check` gets the number of its part, and that of all parts.
+/// Divides cases into as many parts as there are threads. `check` gets the number of its part, and
+/// that of all parts.
 pub(crate) fn in_parts<T: Send>(jobs: usize, check: impl Fn((u64, u64)) -> T + Sync) -> Vec<T> {
     let (parts, check) = (jobs as u64, &check);
     thread::scope(|scope| {
-        let threads: Vec<_> = (0..parts).map(|part| scope.spawn(move || check((part, parts)))).collect();
-        threads.into_iter().map(|thread| thread.join().expect("panics of nodes are caught")).collect()
+        let threads: Vec<_> =
+            (0..parts).map(|part| scope.spawn(move || check((part, parts)))).collect();
+        threads
+            .into_iter()
+            .map(|thread| thread.join().expect("panics of nodes are caught"))
+            .collect()
     })
 }
 
-/// Describes how far a hunt has come towards its `total` of seeds or its time limit, whichever is nearer.
+/// Describes how far a hunt has come towards its `total` of seeds or its time limit, whichever is
+/// nearer.
 fn bar(bag: &Bag, total: u64, started: Instant, limit: Option<Duration>) -> String {
     let of_time = limit.map_or(0.0, |limit| started.elapsed().div_duration_f64(limit));
     let part = of_time.max(bag.seeds as f64 / total as f64);
-    let bar: String = (1..=30).map(|place| if f64::from(place) <= part * 30.0 { '#' } else { '.' }).collect();
+    let bar: String =
+        (1..=30).map(|place| if f64::from(place) <= part * 30.0 { '#' } else { '.' }).collect();
     format!(
         "[{bar}] {} seeds, {:.1} simulated hours, {:.0} seeds a second, {} failed",
         bag.seeds,

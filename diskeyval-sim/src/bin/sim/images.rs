@@ -13,7 +13,8 @@ pub(crate) fn images(args: &ImagesArgs) -> Result<ExitCode, Failure> {
     let started = Instant::now();
     let recording = record().map_err(Failure::new)?;
     let jobs = if args.which.only.is_some() { 1 } else { jobs(args.which.jobs) };
-    let tally = on_all_cores(&recording, jobs, args.which.every, args.which.only, args.which.failures);
+    let tally =
+        on_all_cores(&recording, jobs, args.which.every, args.which.only, args.which.failures);
     if args.which.only.is_none() {
         say("| event in the recorded run | count |\n|---|---|");
         for (what, times) in &recording.came_about {
@@ -34,7 +35,8 @@ pub(crate) fn images(args: &ImagesArgs) -> Result<ExitCode, Failure> {
         tally.cut_short,
     ));
     say(format_args!(
-        "{durable} nodes found exactly the durable state, {later} found later records as well, {} reported the corrupted file; digest {:032x}",
+        "{durable} nodes found exactly the durable state, {later} found later records as well, {} \
+         reported the corrupted file; digest {:032x}",
         tally.rotten, tally.digest
     ));
     for failed in &tally.failed {
@@ -47,7 +49,13 @@ pub(crate) fn images(args: &ImagesArgs) -> Result<ExitCode, Failure> {
 }
 
 /// Checks the images on several threads.
-fn on_all_cores(recording: &Recording, jobs: usize, every: u64, only: Option<u64>, enough: usize) -> Tally {
+fn on_all_cores(
+    recording: &Recording,
+    jobs: usize,
+    every: u64,
+    only: Option<u64>,
+    enough: usize,
+) -> Tally {
     let mut tally = Tally::default();
     let parts = in_parts(jobs, |part| enumerate(recording, Wanted { every, part, only, enough }));
     parts.into_iter().for_each(|part| tally.add(part));

@@ -18,7 +18,12 @@ use crate::args::LookArgs;
 use crate::exit::{Failure, VIOLATED, say};
 
 /// Runs a plan. `command` is the command that runs it again.
-pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
+pub(crate) fn look(
+    plan: &Plan,
+    seed: u64,
+    command: &str,
+    args: &LookArgs,
+) -> Result<ExitCode, Failure> {
     let started = Instant::now();
     let ran = observe(plan, seed, command, args)?;
     say(faults(plan, &ran));
@@ -44,7 +49,8 @@ fn faults(plan: &Plan, ran: &Ran) -> String {
     for deed in &plan.deeds {
         let line = deed.to_string();
         let ["at", _, name, ..] = line.split(' ').collect::<Vec<_>>()[..] else { continue };
-        // A variant, such as `hold`, is counted with its fault. A fault that has no row has no condition either.
+        // A variant, such as `hold`, is counted with its fault. A fault that has no row has no
+        // condition either.
         let row = match &deed.what {
             What::Ask(_) => continue,
             What::Disturb(disturbance) => disturbance.fault.name(),
@@ -53,10 +59,13 @@ fn faults(plan: &Plan, ran: &Ran) -> String {
         let has_happened = unclaimed
             .get_mut(&format!("fault: {row}"))
             .is_none_or(|count| std::mem::replace(count, count.saturating_sub(1)) > 0);
-        *if has_happened { &mut happened } else { &mut omitted }.entry(name.into()).or_default() += 1;
+        *if has_happened { &mut happened } else { &mut omitted }.entry(name.into()).or_default() +=
+            1;
     }
-    let mut text =
-        format!("faults: {}", if happened.is_empty() { "none".into() } else { by_frequency(happened) });
+    let mut text = format!(
+        "faults: {}",
+        if happened.is_empty() { "none".into() } else { by_frequency(happened) }
+    );
     // A violation ends the run before its later faults.
     if !omitted.is_empty() && ran.violation.is_none() {
         text += &format!(
@@ -75,7 +84,12 @@ fn by_frequency(counts: BTreeMap<String, usize>) -> String {
 
 /// Returns the lines of a schedule that are settings.
 fn settings(plan: &Plan) -> Vec<String> {
-    plan.to_string().lines().skip(1).filter(|line| !line.starts_with("at ")).map(ToOwned::to_owned).collect()
+    plan.to_string()
+        .lines()
+        .skip(1)
+        .filter(|line| !line.starts_with("at "))
+        .map(ToOwned::to_owned)
+        .collect()
 }
 
 /// Prints the violation, and how to reproduce it.
@@ -94,11 +108,17 @@ pub(crate) fn tell(ran: &Ran, command: &str) -> ExitCode {
 }
 
 /// Runs a plan, and writes the requested files.
-pub(crate) fn observe(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<Ran, Failure> {
+pub(crate) fn observe(
+    plan: &Plan,
+    seed: u64,
+    command: &str,
+    args: &LookArgs,
+) -> Result<Ran, Failure> {
     if args.history.is_some() && (plan.parts() || plan.forgets()) {
         return Err(Failure::new(
-            "--history is not possible with this plan, so nothing was run: a new cluster is forced, or a directory is restored \
-             from an old copy, so the answers are not those of one cluster. Leave out --history, or use another seed",
+            "--history is not possible with this plan, so nothing was run: a new cluster is \
+             forced, or a directory is restored from an old copy, so the answers are not those of \
+             one cluster. Leave out --history, or use another seed",
         ));
     }
     differ([args.trace.as_deref(), args.history.as_deref(), args.html.as_deref()])?;
@@ -133,10 +153,12 @@ pub(crate) fn observe(plan: &Plan, seed: u64, command: &str, args: &LookArgs) ->
             command: command.to_owned(),
             seed,
             settings: settings(plan),
-            verdict: verdict.map_or(Verdict::Passed, |violation| Verdict::Failed(violation.to_string())),
+            verdict: verdict
+                .map_or(Verdict::Passed, |violation| Verdict::Failed(violation.to_string())),
         };
         let page = draw(&title, plan.setting.nodes, &notes);
-        failures.extend(written(file, out.write_all(page.as_bytes()).and_then(|()| out.flush())).err());
+        failures
+            .extend(written(file, out.write_all(page.as_bytes()).and_then(|()| out.flush())).err());
     }
     if let (Some((file, out)), Some(recorded)) = (&mut history, &ran.history) {
         let mut lines = recorded.records().map(|record| lines::to_line(&record));
@@ -152,7 +174,8 @@ fn differ(files: [Option<&Path>; 3]) -> Result<(), Failure> {
     for file in files.into_iter().flatten() {
         let place = std::path::absolute(file).map_err(|error| Failure::of_file(file, error))?;
         // Standard output and devices can take several outputs.
-        let is_device = file == Path::new("-") || place.metadata().is_ok_and(|found| !found.is_file());
+        let is_device =
+            file == Path::new("-") || place.metadata().is_ok_and(|found| !found.is_file());
         if !is_device && seen.contains(&place) {
             return Err(Failure::of_file(
                 file,

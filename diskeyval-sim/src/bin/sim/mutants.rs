@@ -23,7 +23,8 @@ use crate::args::MutantsArgs;
 #[cfg(not(feature = "mutants"))]
 use crate::exit::Failure;
 
-/// Builds this command with the feature `mutants`, as `cargo sim` does, and runs it with the same arguments.
+/// Builds this command with the feature `mutants`, as `cargo sim` does, and runs it with the same
+/// arguments.
 #[cfg(not(feature = "mutants"))]
 pub(crate) fn mutants(_: &MutantsArgs) -> Result<ExitCode, Failure> {
     use std::process::Command;
@@ -31,7 +32,8 @@ pub(crate) fn mutants(_: &MutantsArgs) -> Result<ExitCode, Failure> {
     let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
     if !std::path::Path::new(manifest).exists() {
         return Err(Failure::new(format_args!(
-            "mutants are built from the sources, and {manifest} is not there: run this in the repository"
+            "mutants are built from the sources, and {manifest} is not there: run this in the \
+             repository"
         )));
     }
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());

@@ -1,4 +1,5 @@
-//! `sim rot`: corrupts every byte of a node's files in turn, and checks what the node and its cluster do.
+//! `sim rot`: corrupts every byte of a node's files in turn, and checks what the node and its
+//! cluster do.
 
 use std::process::ExitCode;
 use std::time::Instant;
@@ -35,7 +36,8 @@ pub(crate) fn rot(args: &RotArgs) -> Result<ExitCode, Failure> {
         say("");
     }
     say(format_args!(
-        "{} of {} cases in {:.1} s on {jobs} threads, {} of them in a whole cluster; digest {:032x}",
+        "{} of {} cases in {:.1} s on {jobs} threads, {} of them in a whole cluster; digest \
+         {:032x}",
         tally.judged,
         tally.cases,
         started.elapsed().as_secs_f64(),

@@ -28,7 +28,12 @@ pub(crate) fn run(args: &RunArgs) -> Result<ExitCode, Failure> {
 
 pub(crate) fn replay(args: &ReplayArgs) -> Result<ExitCode, Failure> {
     let plan = read_plan(&args.file)?;
-    look(&plan, plan.setting.noise, &format!("cargo sim replay {}", args.file.display()), &args.look)
+    look(
+        &plan,
+        plan.setting.noise,
+        &format!("cargo sim replay {}", args.file.display()),
+        &args.look,
+    )
 }
 
 /// Help for a file that is no schedule.

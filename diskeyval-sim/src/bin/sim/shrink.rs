@@ -38,7 +38,8 @@ pub(crate) fn shrink_plan(
     progress.clear();
     let Some(shrunk) = shrunk else {
         return Err(Failure::new(
-            "this run violates no rule, so there is nothing to shrink: use the seed or schedule that failed, with the same options",
+            "this run violates no rule, so there is nothing to shrink: use the seed or schedule \
+             that failed, with the same options",
         ));
     };
     let head = format!(

@@ -133,7 +133,8 @@ pub(crate) struct File {
     medium: Image,
     /// The writes since the last sync, in order.
     pending: Vec<(u64, Bytes)>,
-    /// What reads return, if that differs from the medium with the pending writes: after a failed sync.
+    /// What reads return, if that differs from the medium with the pending writes: after a failed
+    /// sync.
     cache: Option<Image>,
 }
 
@@ -172,8 +173,8 @@ impl File {
         extent
     }
 
-    /// Fails a sync: only a part of the pending data ever reaches the medium, but reads return all of it
-    /// until the machine restarts.
+    /// Fails a sync: only a part of the pending data ever reaches the medium, but reads return all
+    /// of it until the machine restarts.
     pub(super) fn fail_sync(&mut self, mut luck: Luck, chance: &mut Choices<'_>) {
         if self.cache.is_none() {
             let mut cache = self.medium.clone();
@@ -201,7 +202,8 @@ impl File {
         self.pending.iter().map(|(at, bytes)| sectors(*at, bytes.len()).count()).sum()
     }
 
-    /// Applies a power loss: some unsynced sectors survive, and the cache is gone. Returns how many survived.
+    /// Applies a power loss: some unsynced sectors survive, and the cache is gone. Returns how many
+    /// survived.
     pub(super) fn lose_power(&mut self, luck: &mut Luck, chance: &mut Choices<'_>) -> usize {
         self.cache = None;
         let kept = self.survive(luck, chance);
@@ -239,16 +241,20 @@ impl File {
         self.pending.is_empty() && self.is_entered
     }
 
-    /// Returns the parts of sectors that a power loss may remove, in the order of writing. The last one is empty if the size
-    /// may be lost, too. Omits those that change nothing.
+    /// Returns the parts of sectors that a power loss may remove, in the order of writing. The last
+    /// one is empty if the size may be lost, too. Omits those that change nothing.
     pub(crate) fn unsynced(&self) -> impl Iterator<Item = (u64, Bytes)> {
         let parts = self.pending.iter().flat_map(|(at, bytes)| {
-            sectors(*at, bytes.len()).map(move |(from, to)| (at + from as u64, bytes.slice(from..to)))
+            sectors(*at, bytes.len())
+                .map(move |(from, to)| (at + from as u64, bytes.slice(from..to)))
         });
         let changes = |(at, part): &(u64, Bytes)| {
-            at + part.len() as u64 > self.durable_size || self.medium.read(*at, part.len()) != **part
+            at + part.len() as u64 > self.durable_size
+                || self.medium.read(*at, part.len()) != **part
         };
-        parts.filter(changes).chain((self.size > self.durable_size).then_some((self.size, Bytes::new())))
+        parts
+            .filter(changes)
+            .chain((self.size > self.durable_size).then_some((self.size, Bytes::new())))
     }
 
     /// Applies a power loss that only these parts survive.
@@ -267,7 +273,8 @@ impl File {
 
     /// Changes bytes on the medium, but not in the cache.
     pub(crate) fn damage(&mut self, at: u64, bytes: &[u8]) {
-        let fits = usize::try_from(self.size.saturating_sub(at)).unwrap_or(usize::MAX).min(bytes.len());
+        let fits =
+            usize::try_from(self.size.saturating_sub(at)).unwrap_or(usize::MAX).min(bytes.len());
         self.medium.write(at, &bytes[..fits]);
     }
 
@@ -312,7 +319,8 @@ mod tests {
         vec![Bytes::from(vec![byte; len])]
     }
 
-    /// Returns the possible contents of the file after a power loss, for every outcome that can be drawn.
+    /// Returns the possible contents of the file after a power loss, for every outcome that can be
+    /// drawn.
     fn after_power_loss(file: &File) -> std::collections::BTreeSet<Vec<u8>> {
         let mut found = std::collections::BTreeSet::new();
         for seed in 0..400 {
@@ -344,7 +352,10 @@ mod tests {
         for old in *b"ab" {
             for middle in [0, b'b', b'c'] {
                 for new in [0, b'c'] {
-                    assert!(found.contains([old, middle, new, 0].as_slice()), "{old} {middle} {new}");
+                    assert!(
+                        found.contains([old, middle, new, 0].as_slice()),
+                        "{old} {middle} {new}"
+                    );
                 }
             }
         }

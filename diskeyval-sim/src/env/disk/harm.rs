@@ -1,9 +1,9 @@
 //! Damages the medium of a disk without the node noticing.
 //!
-//! A missing file is always detected. But damage to the last flush of the log cannot be told from a write
-//! that a crash has torn, since nothing after it proves that it was durable. So the last two flushes are
-//! never damaged; if the last one is known to be a seal, only that one is spared. All other damage has to be
-//! detected, or must have no effect.
+//! A missing file is always detected. But damage to the last flush of the log cannot be told from a
+//! write that a crash has torn, since nothing after it proves that it was durable. So the last two
+//! flushes are never damaged; if the last one is known to be a seal, only that one is spared. All
+//! other damage has to be detected, or must have no effect.
 
 use diskeyval_core::FileName;
 
@@ -17,7 +17,12 @@ const ATTEMPTS: usize = 16;
 
 impl Disk {
     /// Damages the medium, if there is anything to damage. Returns a description.
-    pub(crate) fn strike(&mut self, harm: Harm, is_sealed: bool, chance: &mut Choices<'_>) -> Option<String> {
+    pub(crate) fn strike(
+        &mut self,
+        harm: Harm,
+        is_sealed: bool,
+        chance: &mut Choices<'_>,
+    ) -> Option<String> {
         if self.is_robbed {
             return None;
         }
@@ -31,11 +36,13 @@ impl Disk {
         what
     }
 
-    /// Returns whether this is the last flush of the log, or the one before it unless the last is a seal.
+    /// Returns whether this is the last flush of the log, or the one before it unless the last is a
+    /// seal.
     fn is_spared(&self, place: Extent, is_sealed: bool) -> bool {
         let spared = self.flushes.iter().take(if is_sealed { 1 } else { 2 });
-        let meets =
-            |flush: &Extent| flush.file == place.file && place.from < flush.to && flush.from < place.to;
+        let meets = |flush: &Extent| {
+            flush.file == place.file && place.from < flush.to && flush.from < place.to
+        };
         spared.into_iter().any(meets)
     }
 
@@ -51,15 +58,18 @@ impl Disk {
             };
             let from = at - at % SECTOR as u64;
             let place = Extent { file: *name, from, to: from + SECTOR as u64 };
-            if place.to <= file.size() && !self.is_spared(place, is_sealed) && self.is_worth_it(*name) {
+            if place.to <= file.size()
+                && !self.is_spared(place, is_sealed)
+                && self.is_worth_it(*name)
+            {
                 return Some(place);
             }
         }
         None
     }
 
-    /// Returns whether a file is worth damaging. A node whose disk holds nothing but a superblock has
-    /// promised nothing. To lose that file is to lose everything, which no node can detect.
+    /// Returns whether a file is worth damaging. A node whose disk holds nothing but a superblock
+    /// has promised nothing. To lose that file is to lose everything, which no node can detect.
     fn is_worth_it(&self, file: FileName) -> bool {
         file != FileName::Superblock || self.files.len() > 1
     }
@@ -83,10 +93,11 @@ impl Disk {
         Some(format!("the sector at {} of {} is now zero", place.from, place.file))
     }
 
-    /// Swaps only sectors of a log or a snapshot. A slot of the superblock is rewritten again and again, so
-    /// it did not hold zeros before.
+    /// Swaps only sectors of a log or a snapshot. A slot of the superblock is rewritten again and
+    /// again, so it did not hold zeros before.
     fn misdirect(&mut self, is_sealed: bool, chance: &mut Choices<'_>) -> Option<String> {
-        let (place, other) = (self.draw_sector(is_sealed, chance)?, self.draw_sector(is_sealed, chance)?);
+        let (place, other) =
+            (self.draw_sector(is_sealed, chance)?, self.draw_sector(is_sealed, chance)?);
         if place.file == FileName::Superblock
             || place == other
             || is_zero(self.files.get(&place.file)?, place.from)
@@ -100,8 +111,8 @@ impl Disk {
         Some(format!("what was written to {from} of {} is at {to} of {}", place.file, other.file))
     }
 
-    /// Deletes a file of an undamaged disk. Such a disk is not damaged further: the loss of all files could
-    /// not be detected.
+    /// Deletes a file of an undamaged disk. Such a disk is not damaged further: the loss of all
+    /// files could not be detected.
     fn lose(&mut self, chance: &mut Choices<'_>) -> Option<String> {
         if self.is_damaged || self.files.len() < 2 {
             return None;
@@ -113,17 +124,25 @@ impl Disk {
         Some(format!("{lost} is gone"))
     }
 
-    /// Replaces a file of an undamaged disk by that of another node. If `theirs` may be damaged, too, it gets
-    /// our file.
-    pub(crate) fn swap(&mut self, theirs: &mut Disk, both: bool, chance: &mut Choices<'_>) -> Option<String> {
+    /// Replaces a file of an undamaged disk by that of another node. If `theirs` may be damaged,
+    /// too, it gets our file.
+    pub(crate) fn swap(
+        &mut self,
+        theirs: &mut Disk,
+        both: bool,
+        chance: &mut Choices<'_>,
+    ) -> Option<String> {
         let has_harm = |disk: &Disk| disk.is_damaged || disk.is_robbed || disk.files.len() < 2;
         if has_harm(self) || has_harm(theirs) {
             return None;
         }
-        let is_spared =
-            |disk: &Disk, file: FileName| disk.is_spared(Extent { file, from: 0, to: u64::MAX }, false);
+        let is_spared = |disk: &Disk, file: FileName| {
+            disk.is_spared(Extent { file, from: 0, to: u64::MAX }, false)
+        };
         let may_be = |name: &FileName| {
-            theirs.files.contains_key(name) && !is_spared(self, *name) && !(both && is_spared(theirs, *name))
+            theirs.files.contains_key(name)
+                && !is_spared(self, *name)
+                && !(both && is_spared(theirs, *name))
         };
         let common: Vec<FileName> = self.files.keys().copied().filter(may_be).collect();
         if common.is_empty() {
@@ -196,7 +215,8 @@ mod tests {
                     for flush in 0..4u8 {
                         let place = 4096 * u64::from(flush);
                         let found = disk.files[&LOG].on_medium(place, 4096);
-                        hits[usize::from(flush)] += usize::from(found.iter().any(|byte| *byte != flush + 1));
+                        hits[usize::from(flush)] +=
+                            usize::from(found.iter().any(|byte| *byte != flush + 1));
                     }
                 }
             }
@@ -224,9 +244,17 @@ mod tests {
         one.keep_copy();
         other.files.get_mut(&LOG).expect("it is there").damage(0, b"theirs");
         other.files.remove(&FileName::Superblock);
-        assert_eq!(one.swap(&mut other, false, &mut Choices::from_seed(0)), None, "there is too little");
+        assert_eq!(
+            one.swap(&mut other, false, &mut Choices::from_seed(0)),
+            None,
+            "there is too little"
+        );
         other.files.insert(FileName::Snapshot(3), File::new(10));
-        assert_eq!(one.swap(&mut other, true, &mut Choices::from_seed(0)), None, "the log ends in it");
+        assert_eq!(
+            one.swap(&mut other, true, &mut Choices::from_seed(0)),
+            None,
+            "the log ends in it"
+        );
         for disk in [&mut one, &mut other] {
             disk.flushes.clear();
         }

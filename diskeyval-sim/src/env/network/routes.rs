@@ -21,7 +21,8 @@ struct Node {
     /// The directions to all nodes.
     to: Vec<Direction>,
     far: Option<Far>,
-    /// The number of faults that cut it off from all nodes, also from those that are added meanwhile.
+    /// The number of faults that cut it off from all nodes, also from those that are added
+    /// meanwhile.
     isolations: u32,
 }
 
@@ -95,7 +96,8 @@ impl Routes {
         self.nodes[from].to[to].distance = time;
     }
 
-    /// Returns the ends of a link that are far. A client outside the cluster stands beside its node.
+    /// Returns the ends of a link that are far. A client outside the cluster stands beside its
+    /// node.
     fn far_ends(&self, from: usize, to: usize) -> impl Iterator<Item = Far> {
         [self.nodes[from].far, self.nodes[to].far].into_iter().flatten().filter(move |_| from != to)
     }
@@ -107,7 +109,10 @@ impl Routes {
 
     /// Returns how many bytes arrive together: on a far link, about those of 20 ms.
     pub(super) fn burst(&self, from: usize, to: usize) -> usize {
-        self.far_ends(from, to).map(|far| (far.rate as usize / 50).max(1024)).min().unwrap_or(usize::MAX)
+        self.far_ends(from, to)
+            .map(|far| (far.rate as usize / 50).max(1024))
+            .min()
+            .unwrap_or(usize::MAX)
     }
 
     /// Returns the bytes that a connection carries in a second, if its link is far.

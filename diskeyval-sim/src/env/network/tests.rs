@@ -42,7 +42,8 @@ impl Pair {
                     Event::Drained { bytes, .. } => self.drained += bytes,
                     Event::Lost(marks) => self.lost.extend(marks),
                     Event::Broken { party, .. } => self.broken.push(party),
-                    Event::Torn | Event::Full | Event::Blocked { .. } | Event::Unblocked { .. } => {}
+                    Event::Torn | Event::Full | Event::Blocked { .. } | Event::Unblocked { .. } => {
+                    }
                 }
             }
             let Some(next) = self.queue.next_time() else { return };
@@ -120,11 +121,13 @@ fn an_isolation_includes_later_nodes_and_passes_to_a_successor() {
     network.isolate(0);
     (2..70).for_each(|_| network.add_node());
     assert!(
-        network.round_trip(69, 0, &mut noise).is_none() && network.round_trip(69, 1, &mut noise).is_some()
+        network.round_trip(69, 0, &mut noise).is_none()
+            && network.round_trip(69, 1, &mut noise).is_some()
     );
     network.hand_over(0, 69);
     assert!(
-        network.round_trip(69, 1, &mut noise).is_none() && network.round_trip(0, 1, &mut noise).is_some()
+        network.round_trip(69, 1, &mut noise).is_none()
+            && network.round_trip(0, 1, &mut noise).is_some()
     );
     network.rejoin(now, 69);
     assert_eq!(network.blocked(), []);

@@ -1,8 +1,9 @@
-//! Which nodes are *calm*: nothing has happened to them lately that the manual accepts as a reason for patience. The rules V1, V6
-//! and T1 have a short bound for a calm node, and a long one for any other.
+//! Which nodes are *calm*: nothing has happened to them lately that the manual accepts as a reason
+//! for patience. The rules V1, V6 and T1 have a short bound for a calm node, and a long one for any
+//! other.
 //!
-//! The reasons are those of `protocol.md`: a pause or a wrong clock, a slow disk or machine, a copy, and a second election of the same
-//! leader. No node is asked how patient it is.
+//! The reasons are those of `protocol.md`: a pause or a wrong clock, a slow disk or machine, a
+//! copy, and a second election of the same leader. No node is asked how patient it is.
 
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -15,7 +16,8 @@ use crate::trace::observe::Turn;
 /// The most patience, in election timeouts.
 pub(crate) const MAX_PATIENCE: u32 = 8;
 
-/// Patience is gone after 90 s. The last second is for the turns in which a node halves its patience.
+/// Patience is gone after 90 s. The last second is for the turns in which a node halves its
+/// patience.
 const CALM_AFTER: Duration = Duration::from_secs(91);
 
 /// A node expects delays for so many election timeouts after the last sign of a copy.

@@ -10,7 +10,8 @@ use crate::trace::observe::Violation;
 /// A process that keeps to the protocol.
 #[derive(Clone, Copy)]
 pub(crate) enum Peer {
-    /// A connection may be older than the present process of a node, so `was_old` says whether any has run the release before.
+    /// A connection may be older than the present process of a node, so `was_old` says whether any
+    /// has run the release before.
     Node {
         node: usize,
         was_old: bool,
@@ -27,8 +28,14 @@ impl Peer {
     }
 }
 
-/// Checks why one process closes its connection to another. `replica` is the id of the other one, if addresses pass from id to id.
-pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why: &CloseReason) -> Checked {
+/// Checks why one process closes its connection to another. `replica` is the id of the other one,
+/// if addresses pass from id to id.
+pub(crate) fn check_close(
+    one: Peer,
+    other: Peer,
+    replica: Option<&NodeId>,
+    why: &CloseReason,
+) -> Checked {
     let was_old = |peer| matches!(peer, Peer::Node { was_old: true, .. });
     let is_accusation = match why {
         CloseReason::Version { .. } => !was_old(one) && !was_old(other),
@@ -48,15 +55,23 @@ pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why:
     if !is_accusation {
         return Ok(());
     }
-    Err(Violation::new("L2", format!("{} closes a valid connection to {}: {why}", one.name(), other.name())))
+    Err(Violation::new(
+        "L2",
+        format!("{} closes a valid connection to {}: {why}", one.name(), other.name()),
+    ))
 }
 
-/// Checks a node that gives up a connection to a member for another one with the same id, before any fault or second election.
-/// `has_other` says whether it has another connection to the same process.
+/// Checks a node that gives up a connection to a member for another one with the same id, before
+/// any fault or second election. `has_other` says whether it has another connection to the same
+/// process.
 pub(crate) fn check_replacement(node: usize, member: usize, has_other: bool) -> Checked {
     if has_other {
         return Ok(());
     }
-    let what = format!("{} gives the link of {} to a second process with its id", name(node), name(member));
+    let what = format!(
+        "{} gives the link of {} to a second process with its id",
+        name(node),
+        name(member)
+    );
     Err(Violation::new("L3", what))
 }

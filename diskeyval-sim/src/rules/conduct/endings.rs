@@ -1,8 +1,9 @@
-//! A5: when a replica that ends may cost the cluster a copy. This is the table "Ending" of `discovery-rules.md`, applied to the true
-//! processes.
+//! A5: when a replica that ends may cost the cluster a copy. This is the table "Ending" of
+//! `discovery-rules.md`, applied to the true processes.
 //!
-//! A replica may lose its vote without a successor once it is *overdue*, and may take its vote away once it has been *quiet* for
-//! `handoverMs`. Progress of a copy, which can only postpone both, is left out. An excuse belongs to one process.
+//! A replica may lose its vote without a successor once it is *overdue*, and may take its vote away
+//! once it has been *quiet* for `handoverMs`. Progress of a copy, which can only postpone both, is
+//! left out. An excuse belongs to one process.
 
 use core::time::Duration;
 
@@ -26,7 +27,8 @@ pub(crate) enum Rest {
 pub(crate) struct Surroundings {
     pub(crate) is_temporary: bool,
     pub(crate) rest: Rest,
-    /// It votes, and its log names a successor whose process runs or is paused, has room, and does not end.
+    /// It votes, and its log names a successor whose process runs or is paused, has room, and does
+    /// not end.
     pub(crate) has_successor: bool,
     /// It reaches such a successor, and a majority of the voters.
     pub(crate) reaches_successor: bool,
@@ -47,9 +49,15 @@ struct Quiet {
 }
 
 impl Quiet {
-    /// Returns the longest quiet that the process can have measured. It may overlook a successor that has come less than
-    /// `election_timeout` ago, and looks at its successors only from time to time.
-    fn turn(&mut self, clock: Instant, has_successor: bool, election_timeout: Duration) -> Duration {
+    /// Returns the longest quiet that the process can have measured. It may overlook a successor
+    /// that has come less than `election_timeout` ago, and looks at its successors only from time
+    /// to time.
+    fn turn(
+        &mut self,
+        clock: Instant,
+        has_successor: bool,
+        election_timeout: Duration,
+    ) -> Duration {
         self.successor_since = has_successor.then(|| self.successor_since.unwrap_or(clock));
         if self.successor_since.is_some_and(|since| clock.since(since) >= election_timeout) {
             self.since = clock;
@@ -110,7 +118,8 @@ impl Ending {
             Rest::Minority if around.is_temporary => minority_quiet,
             Rest::Nobody | Rest::Minority | Rest::Majority => grace.handover / 2,
         };
-        let hurries = around.is_temporary && !around.reaches_majority_that_stays && !self.has_seen_all_go;
+        let hurries =
+            around.is_temporary && !around.reaches_majority_that_stays && !self.has_seen_all_go;
         self.may_be_overdue |=
             is_past_deadline || quiet >= overdue_after || hurries && silence >= minority_quiet;
         self.may_give_up |= quiet >= grace.handover;

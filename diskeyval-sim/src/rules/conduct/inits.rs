@@ -1,4 +1,5 @@
-//! I1 and I2: no cluster arises without `init`, and there is at most one, however many calls there are.
+//! I1 and I2: no cluster arises without `init`, and there is at most one, however many calls there
+//! are.
 
 use diskeyval_core::ClusterId;
 use diskeyval_proto::internal::SmallMap;
@@ -9,7 +10,8 @@ use crate::trace::observe::{Turn, Violation};
 
 #[derive(Clone, Default, Hash)]
 pub(crate) struct Inits {
-    /// An operator has asked for a cluster since the last one was lost, and that call may have had its effect.
+    /// An operator has asked for a cluster since the last one was lost, and that call may have had
+    /// its effect.
     pub(crate) is_permitted: bool,
     /// The cluster of each node that has data.
     clusters: SmallMap<usize, ClusterId>,
@@ -20,7 +22,8 @@ impl Inits {
         self.clusters.remove(&node);
     }
 
-    /// Checks a turn in which the log of a node has changed. Fixed members in memory do not `need_permission`.
+    /// Checks a turn in which the log of a node has changed. Fixed members in memory do not
+    /// `need_permission`.
     pub(crate) fn turn(&mut self, turn: &Turn<'_>, needs_permission: bool) -> Checked {
         let node = name(turn.node);
         if turn.vitals.last.index.0 > 0 && needs_permission && !self.is_permitted {
@@ -35,9 +38,10 @@ impl Inits {
         let Some(own) = turn.engine.status().cluster_id else { return Ok(()) };
         self.clusters.insert(turn.node, own);
         match self.clusters.iter().find(|(_, cluster)| **cluster != own) {
-            Some((other, _)) => {
-                Err(Violation::new("I2", format!("{node} and {} are in two clusters", name(*other))))
-            }
+            Some((other, _)) => Err(Violation::new(
+                "I2",
+                format!("{node} and {} are in two clusters", name(*other)),
+            )),
             None => Ok(()),
         }
     }

@@ -1,4 +1,5 @@
-//! R1 and R5: a node closes the connection of a Byzantine peer, tells it nothing, and does not follow it.
+//! R1 and R5: a node closes the connection of a Byzantine peer, tells it nothing, and does not
+//! follow it.
 
 use core::time::Duration;
 
@@ -11,8 +12,14 @@ use crate::trace::notes::name;
 use crate::trace::observe::Violation;
 
 /// The answers to requests.
-const ANSWERS: &[&str] =
-    &["refused", "read-at", "read-refused", "not-transferred", "members-changed", "members-not-changed"];
+const ANSWERS: &[&str] = &[
+    "refused",
+    "read-at",
+    "read-refused",
+    "not-transferred",
+    "members-changed",
+    "members-not-changed",
+];
 
 /// A Byzantine peer, and what it does.
 #[derive(Clone, Hash)]
@@ -38,13 +45,14 @@ struct Connection {
     /// The victim's clock when it had handled the new connection.
     began: Instant,
     ear: Ear,
-    /// How many times the connection was open although its timeout had passed. Once is allowed, since the
-    /// victim may be about to wake.
+    /// How many times the connection was open although its timeout had passed. Once is allowed,
+    /// since the victim may be about to wake.
     late: u32,
 }
 
 impl Intruders {
-    /// By how many terms a candidate that is no member is ahead. No other node reaches such a term by then.
+    /// By how many terms a candidate that is no member is ahead. No other node reaches such a term
+    /// by then.
     pub(crate) const LEAP: u64 = 1_000;
 
     /// Adds a peer, which gets the next number.
@@ -67,10 +75,14 @@ impl Intruders {
         if !is_invalid {
             return Ok(());
         }
-        Err(Violation::new("R1", format!("{} has not closed a connection, although {text}", name(victim))))
+        Err(Violation::new(
+            "R1",
+            format!("{} has not closed a connection, although {text}", name(victim)),
+        ))
     }
 
-    /// Checks that an open connection without a hello, or without a complete frame, has not outlived its timeout.
+    /// Checks that an open connection without a hello, or without a complete frame, has not
+    /// outlived its timeout.
     pub(crate) fn trickles(&mut self, peer: usize, clock: Instant, timeout: Duration) -> Checked {
         let Connection { intruder: Intruder { victim, text, .. }, began, late, .. } =
             &mut self.connections[peer];
@@ -81,29 +93,33 @@ impl Intruders {
         }
         let victim = name(*victim);
         let what = format!(
-            "{victim} has kept a connection open for {waited:?}, although {text}: the limit is {within:?}"
+            "{victim} has kept a connection open for {waited:?}, although {text}: the limit is \
+             {within:?}"
         );
         Err(Violation::new("R1", what))
     }
 
-    /// Checks what a node sends to a peer: only its hello, that the member of the certificate was removed, and a goodbye.
+    /// Checks what a node sends to a peer: only its hello, that the member of the certificate was
+    /// removed, and a goodbye.
     pub(crate) fn gets(&mut self, peer: usize, bytes: Bytes) -> Checked {
         let Connection { intruder, ear, .. } = &mut self.connections[peer];
         let Intruder { victim, text, is_invalid, sends_requests } = *intruder;
         ear.push(bytes);
         while let Some(word) = ear.next_word() {
             let is_answer = sends_requests && ANSWERS.contains(&word.kind());
-            if is_answer || is_invalid && !matches!(word.kind(), "welcome" | "goodbye" | "removed") {
-                let what = format!("{} sends `{word}` to a Byzantine peer, although {text}", name(victim));
+            if is_answer || is_invalid && !matches!(word.kind(), "welcome" | "goodbye" | "removed")
+            {
+                let what =
+                    format!("{} sends `{word}` to a Byzantine peer, although {text}", name(victim));
                 return Err(Violation::new("R5", what));
             }
         }
         Ok(())
     }
 
-    /// Checks that a leader does not follow a peer that is no member and claims to know newer members: it is
-    /// in contact with a majority. `before` is the state of the node before its last turn, and how many times
-    /// it had lost its quorum.
+    /// Checks that a leader does not follow a peer that is no member and claims to know newer
+    /// members: it is in contact with a majority. `before` is the state of the node before its last
+    /// turn, and how many times it had lost its quorum.
     pub(crate) fn has_led(
         &self,
         node: usize,
@@ -112,7 +128,8 @@ impl Intruders {
         mut other_terms: impl Iterator<Item = Term>,
     ) -> Checked {
         let term = engine.vitals().term;
-        let has_leapt = former.role == RaftRole::Leader && term.0 >= former.term.0 + Intruders::LEAP;
+        let has_leapt =
+            former.role == RaftRole::Leader && term.0 >= former.term.0 + Intruders::LEAP;
         if has_leapt
             && engine.metrics().quorum_lost == quorums_lost
             && self.former_term < term

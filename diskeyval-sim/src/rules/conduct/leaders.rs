@@ -1,5 +1,5 @@
-//! V6 and V9: a leader steps down without a majority, a sole voter never does, and a leader gives up a transfer in time. Time is
-//! measured by its own clock.
+//! V6 and V9: a leader steps down without a majority, a sole voter never does, and a leader gives
+//! up a transfer in time. Time is measured by its own clock.
 
 use core::time::Duration;
 
@@ -42,7 +42,8 @@ impl Leaders {
         self.nodes[node] = Node::default();
     }
 
-    /// Something has arrived, however long it was in transit. The next turn of the receiver handles it.
+    /// Something has arrived, however long it was in transit. The next turn of the receiver handles
+    /// it.
     pub(crate) fn arrives(&mut self, from: usize, to: usize) {
         let arrived = &mut self.nodes[to].arrived;
         if let Err(place) = arrived.binary_search(&from) {
@@ -63,7 +64,8 @@ impl Leaders {
             this.last_contact[from] = Some(turn.clock);
         }
         let leads = turn.vitals.role == RaftRole::Leader;
-        let has_stepped_down = this.leads_since.is_some() && !leads && this.term == turn.vitals.term;
+        let has_stepped_down =
+            this.leads_since.is_some() && !leads && this.term == turn.vitals.term;
         this.term = turn.vitals.term;
         if has_stepped_down {
             check_step_down(turn, &names[turn.node])?;
@@ -88,45 +90,57 @@ fn check_step_down(turn: &Turn<'_>, id: &NodeId) -> Checked {
 }
 
 impl Node {
-    /// Checks that a leader accepts writes again one election timeout after it began to hand over, even if
-    /// the transfer failed.
+    /// Checks that a leader accepts writes again one election timeout after it began to hand over,
+    /// even if the transfer failed.
     fn ends_transfer(&mut self, turn: &Turn<'_>, limit: Duration) -> Checked {
         let former = self.hands_over.take();
         if !turn.vitals.hands_over {
             return Ok(());
         }
         let nth = turn.engine.metrics().transfers_started;
-        let (since, _) =
-            *self.hands_over.insert(former.filter(|(_, former)| *former == nth).unwrap_or((turn.clock, nth)));
+        let (since, _) = *self
+            .hands_over
+            .insert(former.filter(|(_, former)| *former == nth).unwrap_or((turn.clock, nth)));
         let lasting = turn.clock.since(since);
         if lasting < limit {
             return Ok(());
         }
         let leader = name(turn.node);
         let what = format!(
-            "the leader {leader} has refused writes for {lasting:?} because of a transfer of leadership"
+            "the leader {leader} has refused writes for {lasting:?} because of a transfer of \
+             leadership"
         );
         Err(Violation::new("V9", what))
     }
 
-    /// Checks that a leader has contact with a majority of the voters, whatever other nodes it has contact with.
-    fn has_quorum(&self, turn: &Turn<'_>, names: &[NodeId], members: &Members, limit: Duration) -> Checked {
+    /// Checks that a leader has contact with a majority of the voters, whatever other nodes it has
+    /// contact with.
+    fn has_quorum(
+        &self,
+        turn: &Turn<'_>,
+        names: &[NodeId],
+        members: &Members,
+        limit: Duration,
+    ) -> Checked {
         if self.leads_since.is_none_or(|since| turn.clock.since(since) < limit) {
             return Ok(());
         }
         let is_heard = |id: &NodeId| {
             let mut processes = self.last_contact.iter().zip(names).filter(|(_, name)| *name == id);
             *id == names[turn.node]
-                || processes.any(|(heard, _)| heard.is_some_and(|heard| turn.clock.since(heard) < limit))
+                || processes
+                    .any(|(heard, _)| heard.is_some_and(|heard| turn.clock.since(heard) < limit))
         };
-        // Until a change of the voters is committed, the incoming ones cannot make the leader step down.
+        // Until a change of the voters is committed, the incoming ones cannot make the leader step
+        // down.
         let voters = if members.outgoing.is_empty() { &members.seats } else { &members.outgoing };
         let heard = voters.iter().filter(|(id, _)| is_heard(id)).count();
         if heard > voters.len() / 2 {
             return Ok(());
         }
         let what = format!(
-            "the leader {} has had contact with only {heard} of {} voters, itself included, for {limit:?}",
+            "the leader {} has had contact with only {heard} of {} voters, itself included, for \
+             {limit:?}",
             name(turn.node),
             voters.len()
         );

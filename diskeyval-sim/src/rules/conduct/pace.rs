@@ -10,12 +10,13 @@ use super::Checked;
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
 
-/// More dials than this to one peer are too many. An exponential back-off needs about a dozen, and a link that works for a
-/// while resets the back-off.
+/// More dials than this to one peer are too many. An exponential back-off needs about a dozen, and
+/// a link that works for a while resets the back-off.
 const DIALS: usize = 40;
 const DIALS_WITHIN: Duration = Duration::from_secs(2);
 
-/// No node and no client has a reason to be woken more often than this. Nothing else would run on its machine.
+/// No node and no client has a reason to be woken more often than this. Nothing else would run on
+/// its machine.
 const WAKES: u32 = 1_000;
 const WAKES_WITHIN: Duration = Duration::from_millis(1);
 
@@ -55,12 +56,19 @@ impl Recent {
         self.count
     }
 
-    fn count_wake(&mut self, now: Time, timer: impl FnOnce() -> (String, Option<Timer>)) -> Checked {
+    fn count_wake(
+        &mut self,
+        now: Time,
+        timer: impl FnOnce() -> (String, Option<Timer>),
+    ) -> Checked {
         if self.count(now, WAKES_WITHIN) <= WAKES {
             return Ok(());
         }
         let (who, why) = timer();
-        Err(Violation::new("V7", format!("{who} sets {WAKES} timers within {WAKES_WITHIN:?}, for {why:?}")))
+        Err(Violation::new(
+            "V7",
+            format!("{who} sets {WAKES} timers within {WAKES_WITHIN:?}, for {why:?}"),
+        ))
     }
 }
 
@@ -77,8 +85,15 @@ impl Pace {
         self.nodes[node].dials.clear();
     }
 
-    /// Checks that a node backs off from a peer that it cannot reach. Several ids may have had the address of `to`.
-    pub(crate) fn dials(&mut self, node: usize, clock: Instant, to: usize, wanted: &NodeId) -> Checked {
+    /// Checks that a node backs off from a peer that it cannot reach. Several ids may have had the
+    /// address of `to`.
+    pub(crate) fn dials(
+        &mut self,
+        node: usize,
+        clock: Instant,
+        to: usize,
+        wanted: &NodeId,
+    ) -> Checked {
         let dials = &mut self.nodes[node].dials;
         dials.push_back((clock, to, wanted.clone()));
         while dials.pop_front_if(|(at, ..)| clock.since(*at) > DIALS_WITHIN).is_some() {}
@@ -86,12 +101,21 @@ impl Pace {
         if dials <= DIALS {
             return Ok(());
         }
-        let what = format!("{} connects to {} {dials} times within {DIALS_WITHIN:?}", name(node), name(to));
+        let what = format!(
+            "{} connects to {} {dials} times within {DIALS_WITHIN:?}",
+            name(node),
+            name(to)
+        );
         Err(Violation::new("V7", what))
     }
 
     /// Checks that a node does not set timers for times that have passed, again and again.
-    pub(crate) fn wakes(&mut self, now: Time, node: usize, why: impl FnOnce() -> Option<Timer>) -> Checked {
+    pub(crate) fn wakes(
+        &mut self,
+        now: Time,
+        node: usize,
+        why: impl FnOnce() -> Option<Timer>,
+    ) -> Checked {
         self.nodes[node].woken.count_wake(now, || (name(node), why()))
     }
 

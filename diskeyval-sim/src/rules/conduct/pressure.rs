@@ -1,5 +1,5 @@
-//! V19, V20, V22 and M4: a turn copies little, a leader learns from a false alarm, a new replica is sent little more than the data, and
-//! a node sends one state at a time.
+//! V19, V20, V22 and M4: a turn copies little, a leader learns from a false alarm, a new replica is
+//! sent little more than the data, and a node sends one state at a time.
 
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -66,7 +66,8 @@ impl Pressure {
         }
     }
 
-    /// Checks that a node does not go on with a state after it has begun a later one. `words` are the messages of one turn.
+    /// Checks that a node does not go on with a state after it has begun a later one. `words` are
+    /// the messages of one turn.
     pub(crate) fn check_sharing(&mut self, node: usize, words: &[(usize, Word)]) -> Checked {
         let (before, this) = (self.nodes[node].sent, &mut self.nodes[node]);
         for (_, word) in words {
@@ -83,7 +84,8 @@ impl Pressure {
         Ok(())
     }
 
-    /// Checks that a leader that gave up its quorum too early waits longer the next time. `decision` is any that a node has reported.
+    /// Checks that a leader that gave up its quorum too early waits longer the next time.
+    /// `decision` is any that a node has reported.
     pub(crate) fn check_patience(
         &mut self,
         node: usize,
@@ -91,13 +93,15 @@ impl Pressure {
         decision: &str,
         timeout: Duration,
     ) -> Checked {
-        if !decision.ends_with(&format!("a majority of the voters for {} ms", timeout.as_millis())) {
+        if !decision.ends_with(&format!("a majority of the voters for {} ms", timeout.as_millis()))
+        {
             return Ok(());
         }
         match self.nodes[node].gave_up_at.replace(now) {
             Some(before) if now.since(before) <= timeout * TIMEOUTS_OF_A_FALSE_ALARM => {
                 let what = format!(
-                    "{} was elected again at once, and has waited no longer for its quorum than before",
+                    "{} was elected again at once, and has waited no longer for its quorum than \
+                     before",
                     name(node)
                 );
                 Err(Violation::new("V20", what))
@@ -110,7 +114,8 @@ impl Pressure {
         self.failures.push(at);
     }
 
-    /// Returns for how long calls have kept failing: the longest streak of failures that are at most `gap` apart.
+    /// Returns for how long calls have kept failing: the longest streak of failures that are at
+    /// most `gap` apart.
     pub(crate) fn time_of_failures(&self, gap: Duration) -> Duration {
         let streaks = self.failures.chunk_by(|one, next| next.since(*one) <= gap);
         streaks.map(|streak| streak[streak.len() - 1].since(streak[0])).max().unwrap_or_default()
@@ -121,8 +126,9 @@ impl Pressure {
             self.call_failed(turn.at);
         }
         if turn.vitals.role == RaftRole::Leader {
-            let size =
-                |record: &Record| if let Record::Entry { bytes, .. } = record { bytes.len() } else { 0 };
+            let size = |record: &Record| {
+                if let Record::Entry { bytes, .. } = record { bytes.len() } else { 0 }
+            };
             self.written += turn.records.iter().map(size).sum::<usize>();
             self.led_terms.insert(turn.vitals.term);
         }
@@ -133,8 +139,9 @@ impl Pressure {
         self.led_terms.range(Term(term + 1)..).count() as u64
     }
 
-    /// Checks what a new replica was sent. In each term, that may be a `state`, and a log of the same size or of one `window`.
-    /// A write since its arrival may cost twice: as an entry, and by a copy that begins again.
+    /// Checks what a new replica was sent. In each term, that may be a `state`, and a log of the
+    /// same size or of one `window`. A write since its arrival may cost twice: as an entry, and by
+    /// a copy that begins again.
     pub(crate) fn check_received(
         &self,
         node: usize,
@@ -148,7 +155,8 @@ impl Pressure {
             return Ok(());
         }
         let what = format!(
-            "{} was sent {received} bytes for a state of {state}, with {written} bytes of writes and {new_terms} new terms since it began",
+            "{} was sent {received} bytes for a state of {state}, with {written} bytes of writes \
+             and {new_terms} new terms since it began",
             name(node)
         );
         Err(Violation::new("V22", what))
@@ -157,11 +165,15 @@ impl Pressure {
 
 /// Returns `true` if a call has timed out, or was refused as overloaded.
 fn is_too_slow(answer: &Answer) -> bool {
-    let (Answer::Written(Err(error)) | Answer::Batched(Err(error)) | Answer::Read(Err(error))) = answer
+    let (Answer::Written(Err(error)) | Answer::Batched(Err(error)) | Answer::Read(Err(error))) =
+        answer
     else {
         return false;
     };
-    matches!(error, Error::Unknown(_) | Error::Refused(Refusal::NoQuorum { .. } | Refusal::Overloaded { .. }))
+    matches!(
+        error,
+        Error::Unknown(_) | Error::Refused(Refusal::NoQuorum { .. } | Refusal::Overloaded { .. })
+    )
 }
 
 /// Returns `true` if these messages have a part of a state.
@@ -177,7 +189,10 @@ pub(crate) fn check_copied(node: usize, bytes: usize, limits: &Limits) -> Checke
     }
     Err(Violation::new(
         "V19",
-        format!("one turn of {} sends {bytes} bytes of states, but the limit is {most}", name(node)),
+        format!(
+            "one turn of {} sends {bytes} bytes of states, but the limit is {most}",
+            name(node)
+        ),
     ))
 }
 

@@ -20,7 +20,13 @@ impl Votes {
     }
 
     /// Checks that the incarnation which will read a vote has asked for votes.
-    pub(crate) fn grants(&self, voter: usize, term: Term, to: usize, reader: Option<Incarnation>) -> Checked {
+    pub(crate) fn grants(
+        &self,
+        voter: usize,
+        term: Term,
+        to: usize,
+        reader: Option<Incarnation>,
+    ) -> Checked {
         if self.0[to].is_some_and(|(asker, latest)| Some(asker) == reader && latest >= term) {
             return Ok(());
         }
@@ -38,7 +44,8 @@ pub(crate) fn check_synced(node: usize, durable: u64, synced: u64) -> Checked {
         return Ok(());
     }
     let node = name(node);
-    let what =
-        format!("{node} treats records up to r{durable} as durable, but has synced only up to r{synced}");
+    let what = format!(
+        "{node} treats records up to r{durable} as durable, but has synced only up to r{synced}"
+    );
     Err(Violation::new("S4", what))
 }

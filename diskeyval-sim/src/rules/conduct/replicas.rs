@@ -19,7 +19,8 @@ pub(crate) struct Replicas {
     voters: usize,
     /// The id of a directory that runs twice.
     copied: Option<NodeId>,
-    /// A leader cannot know that a blank replica is of another environment. So it may offer it a place, but the replica refuses.
+    /// A leader cannot know that a blank replica is of another environment. So it may offer it a
+    /// place, but the replica refuses.
     may_invite_strangers: bool,
 }
 
@@ -38,7 +39,11 @@ impl Replicas {
     }
 
     /// Checks the voluntary exit of a replica whose data goes with it, and that has no excuse.
-    pub(crate) fn check_exit(&self, members: &Members, seat: &(NodeId, Option<Incarnation>)) -> Checked {
+    pub(crate) fn check_exit(
+        &self,
+        members: &Members,
+        seat: &(NodeId, Option<Incarnation>),
+    ) -> Checked {
         // Nobody can succeed the only replica of a name.
         if members.seats.contains(seat) && (2..=self.voters).contains(&members.seats.len()) {
             return Err(Violation::new(
@@ -59,13 +64,19 @@ impl Replicas {
         }
     }
 
-    /// Checks a change of the voters that a leader has begun. `has_excuse` says whether a voter leaves, or may be overdue.
-    pub(crate) fn check_change(&self, members: &Members, has_excuse: impl Fn(&NodeId) -> bool) -> Checked {
+    /// Checks a change of the voters that a leader has begun. `has_excuse` says whether a voter
+    /// leaves, or may be overdue.
+    pub(crate) fn check_change(
+        &self,
+        members: &Members,
+        has_excuse: impl Fn(&NodeId) -> bool,
+    ) -> Checked {
         let loses_copy = members.seats.len() < members.outgoing.len().min(self.voters);
         if loses_copy && !members.outgoing.iter().any(|(id, _)| has_excuse(id)) {
             let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
-            let what =
-                format!("the next voters are {voters:?}, although no voter leaves, or has waited for long");
+            let what = format!(
+                "the next voters are {voters:?}, although no voter leaves, or has waited for long"
+            );
             return Err(Violation::new("A5", what));
         }
         Ok(())
@@ -89,15 +100,24 @@ impl Replicas {
         Ok(())
     }
 
-    /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to another environment.
-    pub(crate) fn check_members(&self, members: &Members, is_foreign: impl Fn(&NodeId) -> bool) -> Checked {
+    /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to
+    /// another environment.
+    pub(crate) fn check_members(
+        &self,
+        members: &Members,
+        is_foreign: impl Fn(&NodeId) -> bool,
+    ) -> Checked {
         if members.seats.iter().any(|(id, _)| Some(id) == self.copied.as_ref()) {
             return Err(Violation::new("A4", "an id that two processes have is promoted"));
         }
-        let learners =
-            members.learners.iter().filter(|(_, bound)| bound.is_some() || !self.may_invite_strangers);
+        let learners = members
+            .learners
+            .iter()
+            .filter(|(_, bound)| bound.is_some() || !self.may_invite_strangers);
         match members.seats.iter().chain(learners).find(|(id, _)| is_foreign(id)) {
-            Some((id, _)) => Err(Violation::new("A4", format!("{id} of another environment is a member"))),
+            Some((id, _)) => {
+                Err(Violation::new("A4", format!("{id} of another environment is a member")))
+            }
             None => Ok(()),
         }
     }

@@ -35,6 +35,9 @@ impl Stops {
         if waited <= self.limit {
             return Ok(());
         }
-        Err(Violation::new("V2", format!("{} was asked to stop {waited:?} ago, but still runs", name(node))))
+        Err(Violation::new(
+            "V2",
+            format!("{} was asked to stop {waited:?} ago, but still runs", name(node)),
+        ))
     }
 }

@@ -1,4 +1,5 @@
-//! U1 to U3: new kinds of log entries are written only when asked for or with discovery, and only where they are understood.
+//! U1 to U3: new kinds of log entries are written only when asked for or with discovery, and only
+//! where they are understood.
 
 use core::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::trace::observe::{Time, Turn, Violation};
 /// The highest protocol version of the release before.
 pub(crate) const OLD_PROTOCOL: u16 = 6;
 
-/// The highest level of the log that it understands, which is also the highest format of a directory that it opens.
+/// The highest level of the log that it understands, which is also the highest format of a
+/// directory that it opens.
 pub(crate) const OLD_LEVEL: u16 = 3;
 
 #[derive(Clone, Hash)]
@@ -58,11 +60,12 @@ impl Upgrades {
     }
 
     pub(crate) fn note_request(&mut self, request: &Request) {
-        self.was_asked_for_level_four |= matches!(request, Request::Batch(batch) if needs_level_four(batch));
+        self.was_asked_for_level_four |=
+            matches!(request, Request::Batch(batch) if needs_level_four(batch));
     }
 
-    /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
-    /// and that no node writes one unasked.
+    /// Checks that the program of the release before gets no log entry that it does not understand,
+    /// from its peers or its disk, and that no node writes one unasked.
     pub(super) fn turn(&mut self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
         let (rule, what) = match () {
             () if turn.engine.level() < 2 => return Ok(()),
@@ -84,18 +87,21 @@ impl Upgrades {
 
     /// Checks that a new leader has a majority that understands its log. It could commit nothing.
     fn is_understood(&self, turn: &Turn<'_>, names: &[NodeId]) -> Checked {
-        // A node that was restarted since may have voted for it before. Of two processes with one id, either may hold the seat.
+        // A node that was restarted since may have voted for it before. Of two processes with one
+        // id, either may hold the seat.
         let is_old = |id: &NodeId| {
             let mut processes = names.iter().zip(&self.nodes).filter(|(name, _)| *name == id);
-            processes
-                .all(|(_, process)| process.is_old && turn.at.since(process.since) > self.election_timeout)
+            processes.all(|(_, process)| {
+                process.is_old && turn.at.since(process.since) > self.election_timeout
+            })
         };
         let Some(members) = turn.engine.members() else { return Ok(()) };
         let old = members.seats.iter().filter(|(id, _)| is_old(id)).count();
         if members.seats.len() - old > members.seats.len() / 2 {
             return Ok(());
         }
-        let what = format!("{} is elected, but {old} voters do not understand its log", name(turn.node));
+        let what =
+            format!("{} is elected, but {old} voters do not understand its log", name(turn.node));
         Err(Violation::new("U3", what))
     }
 }

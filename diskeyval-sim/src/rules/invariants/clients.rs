@@ -1,7 +1,7 @@
 //! Checks answers and events against the reference model of the store.
 //!
-//! The order of the log decides: an answer is correct if it fits the state at some index between what had
-//! been seen before the request and what is committed now.
+//! The order of the log decides: an answer is correct if it fits the state at some index between
+//! what had been seen before the request and what is committed now.
 
 mod observers;
 mod outside;
@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Change, Error, Event, Incarnation, KeyRange, NodeId, Position, Read, Request, Ticket, Update,
-    Versioned, Watched,
+    Answer, Change, Error, Event, Incarnation, KeyRange, NodeId, Position, Read, Request, Ticket,
+    Update, Versioned, Watched,
 };
 use diskeyval_proto::inspect::What;
 
@@ -48,8 +48,8 @@ pub(crate) struct Clients {
 #[derive(Clone, Debug, Hash)]
 struct Pending {
     node: usize,
-    /// The number of this request, and that of the oldest write that was pending at this node at the time,
-    /// which may be this one.
+    /// The number of this request, and that of the oldest write that was pending at this node at
+    /// the time, which may be this one.
     question: u64,
     oldest: u64,
     asked: Asked,
@@ -143,8 +143,8 @@ impl Clients {
         self.lives.push(Life::default());
     }
 
-    /// Returns the model of a new cluster that one node was forced to start: with the state of the node's
-    /// log, and with its unanswered requests.
+    /// Returns the model of a new cluster that one node was forced to start: with the state of the
+    /// node's log, and with its unanswered requests.
     pub(crate) fn new_cluster(
         &self,
         node: usize,
@@ -196,10 +196,14 @@ impl Clients {
         let (asked, then) = self.note_request(request);
         let (question, turn) = (self.questions, self.lives[node].turns);
         self.questions += 1;
-        let is_write = |pending: &&Pending| pending.node == node && matches!(pending.asked, Asked::Write(_));
+        let is_write =
+            |pending: &&Pending| pending.node == node && matches!(pending.asked, Asked::Write(_));
         let oldest = self.pending.values().filter(is_write).map(|pending| pending.question).min();
         let oldest = oldest.unwrap_or(question);
-        self.pending.insert(ticket, Pending { node, question, oldest, asked, then, turn, is_dropped: false });
+        self.pending.insert(
+            ticket,
+            Pending { node, question, oldest, asked, then, turn, is_dropped: false },
+        );
     }
 
     pub(crate) fn dropped(&mut self, ticket: Ticket) {
@@ -242,7 +246,10 @@ impl Clients {
         if fate.has_no_effect {
             findings.broken("E9", || {
                 let index = self.store.applied();
-                format!("entry {index} contains a write that was over when a later one of its node or client was answered")
+                format!(
+                    "entry {index} contains a write that was over when a later one of its node or \
+                     client was answered"
+                )
             });
         }
     }
@@ -258,7 +265,10 @@ impl Clients {
             let lived = self.counted.zip(asked).map(|(now, asked)| now.saturating_sub(asked));
             if let Some(lived) = lived.filter(|lived| lived < ttl) {
                 findings.broken("T1", || {
-                    format!("{key:?} expires at entry {index} after {lived:?}, but was to live for {ttl:?}")
+                    format!(
+                        "{key:?} expires at entry {index} after {lived:?}, but was to live for \
+                         {ttl:?}"
+                    )
                 });
             }
         }
@@ -279,7 +289,8 @@ impl Clients {
             findings.broken("E3", || {
                 let (node, index) = (name(pending.node), self.store.applied());
                 format!(
-                    "{node} has not answered the write {ticket}, but marked it as ended before entry {index}"
+                    "{node} has not answered the write {ticket}, but marked it as ended before \
+                     entry {index}"
                 )
             });
         }
@@ -293,7 +304,10 @@ impl Clients {
         let [once, refused] = if is_from_outside { ["C1", "C1"] } else { ["E2", "E5"] };
         if took_effect > asked {
             findings.broken(once, || {
-                format!("a value that was written {asked} times has taken effect {took_effect} times at entry {index}")
+                format!(
+                    "a value that was written {asked} times has taken effect {took_effect} times \
+                     at entry {index}"
+                )
             });
         } else if took_effect + without_effect > asked {
             findings.broken(refused, || {
@@ -307,7 +321,8 @@ impl Clients {
         let life = &mut self.lives[node];
         life.turns += 1;
         if self.pending.is_empty() {
-            // They are compared with those of pending requests alone. Other counts would keep equal states apart.
+            // They are compared with those of pending requests alone. Other counts would keep equal
+            // states apart.
             (life.turns, life.replaced) = (0, 0);
         } else if is_replaced {
             life.replaced = life.turns;
@@ -330,7 +345,10 @@ impl Clients {
         let Some(pending) = pending.filter(|pending| pending.node == node) else {
             if is_judged {
                 findings.broken("V2", || {
-                    format!("{} answers the request {ticket}, which is not pending there", name(node))
+                    format!(
+                        "{} answers the request {ticket}, which is not pending there",
+                        name(node)
+                    )
                 });
             }
             return;
@@ -358,7 +376,10 @@ impl Clients {
                 if !(before..=applied).contains(&revision) {
                     findings.broken("E7", || {
                         let node = name(node);
-                        format!("{node} returns its keys at revision {revision}, but has applied {before} to {applied}")
+                        format!(
+                            "{node} returns its keys at revision {revision}, but has applied \
+                             {before} to {applied}"
+                        )
                     });
                 }
             }
@@ -369,9 +390,12 @@ impl Clients {
             (Asked::View(read), Answer::Backup(Ok(backup))) => {
                 comparisons.views += 1;
                 match read_again(backup) {
-                    Some(backup) => self.check_view(node, pending.then, *read, &backup.view(), findings),
-                    None => findings
-                        .broken("E7", || format!("{} creates a backup that cannot be read", name(node))),
+                    Some(backup) => {
+                        self.check_view(node, pending.then, *read, &backup.view(), findings)
+                    }
+                    None => findings.broken("E7", || {
+                        format!("{} creates a backup that cannot be read", name(node))
+                    }),
                 }
             }
             (Asked::Scan(scan, read), Answer::Scanned(Ok(page))) => {
@@ -379,7 +403,10 @@ impl Clients {
                 self.check_page(&name(node), scan, from, page, findings);
             }
             (Asked::Scan(..), _) => {}
-            (Asked::Watch(range, after), Answer::Watched(Ok(Watched::Updates { updates, position }))) => {
+            (
+                Asked::Watch(range, after),
+                Answer::Watched(Ok(Watched::Updates { updates, position })),
+            ) => {
                 comparisons.updates += updates.len() as u64;
                 self.check_updates(node, range, *after, updates, *position, findings);
             }
@@ -388,8 +415,8 @@ impl Clients {
                 let Life { turns, replaced, before, applied, .. } = self.lives[node];
                 let is_elsewhere =
                     after.cluster().is_some_and(|other| Some(other) != view.position().cluster());
-                // In its first turn, it is compared with the history of the node, which is bounded. So is what one turn adds,
-                // but the last update always stays.
+                // In its first turn, it is compared with the history of the node, which is bounded.
+                // So is what one turn adds, but the last update always stays.
                 let has_waited = pending.turn + 1 < turns && replaced <= pending.turn;
                 let changes = self.store.changes().iter();
                 let mut news: Vec<u64> = changes.map(|change| change.revision).collect();
@@ -405,7 +432,10 @@ impl Clients {
             (Asked::Other, _) => {}
             (Asked::Write(_) | Asked::Get(..), _) => {
                 findings.broken("E3", || {
-                    format!("{} answers the request {ticket} with an answer of another kind", name(node))
+                    format!(
+                        "{} answers the request {ticket} with an answer of another kind",
+                        name(node)
+                    )
                 });
             }
         }
@@ -420,10 +450,12 @@ impl Clients {
         position: Position,
     ) -> bool {
         let (from, to) = (after.revision(), position.revision());
-        let is_elsewhere = after.cluster().is_some_and(|cluster| Some(cluster) != position.cluster());
+        let is_elsewhere =
+            after.cluster().is_some_and(|cluster| Some(cluster) != position.cluster());
         let expected = self.store.changes().iter();
-        let expected = expected
-            .filter(|change| change.revision > from && change.revision <= to && range.contains(&change.key));
+        let expected = expected.filter(|change| {
+            change.revision > from && change.revision <= to && range.contains(&change.key)
+        });
         !is_elsewhere && updates.iter().map(Change::from).eq(expected.cloned())
     }
 
@@ -443,7 +475,8 @@ impl Clients {
             findings.broken("W1", || {
                 let revisions: Vec<u64> = updates.iter().map(|update| update.revision).collect();
                 format!(
-                    "{} returns the updates {revisions:?} of a watch after {after}, up to {position}; it has applied {applied}",
+                    "{} returns the updates {revisions:?} of a watch after {after}, up to \
+                     {position}; it has applied {applied}",
                     name(node)
                 )
             });
@@ -487,8 +520,8 @@ impl Clients {
         }
     }
 
-    /// Settles the writes with an unknown outcome that came before a write that was now answered: if they
-    /// have not taken effect yet, they never will.
+    /// Settles the writes with an unknown outcome that came before a write that was now answered:
+    /// if they have not taken effect yet, they never will.
     fn settle(&mut self, node: usize, oldest: u64) {
         let later = self.unknown_outcomes[node].split_off(&oldest);
         let settled = core::mem::replace(&mut self.unknown_outcomes[node], later);
@@ -503,16 +536,24 @@ impl Clients {
         }
     }
 
-    /// Checks that the outcome is that of the entry that it names, and that this entry is the node's own
-    /// write.
-    fn check_outcome(&mut self, node: usize, then: Then, sent: &Sent, told: &Told, findings: &mut Findings) {
+    /// Checks that the outcome is that of the entry that it names, and that this entry is the
+    /// node's own write.
+    fn check_outcome(
+        &mut self,
+        node: usize,
+        then: Then,
+        sent: &Sent,
+        told: &Told,
+        findings: &mut Findings,
+    ) {
         let (revision, applied, committed) =
             (told.revision(), self.lives[node].applied, self.store.applied());
         if revision > applied || revision > committed {
             return findings.broken("E3", || {
                 let node = name(node);
                 format!(
-                    "{node} answers a write with revision {revision}, but has applied only up to {applied}, and {committed} is committed"
+                    "{node} answers a write with revision {revision}, but has applied only up to \
+                     {applied}, and {committed} is committed"
                 )
             });
         }
@@ -520,7 +561,8 @@ impl Clients {
         if revision <= seen {
             findings.broken("E1", || {
                 format!(
-                    "a write at {} got revision {revision}, but {seen} was visible before it started",
+                    "a write at {} got revision {revision}, but {seen} was visible before it \
+                     started",
                     name(node)
                 )
             });
@@ -529,7 +571,10 @@ impl Clients {
         let owner = &self.names[node];
         let Some(decision) = self.store.decision(revision) else {
             return findings.broken("E3", || {
-                format!("{} answers a write with revision {revision}, which is no write", name(node))
+                format!(
+                    "{} answers a write with revision {revision}, which is no write",
+                    name(node)
+                )
             });
         };
         let is_own = sent.is_logged_as(&decision.sent)
@@ -538,19 +583,26 @@ impl Clients {
         if !is_own && !is_of_observer {
             let rule = if matches!(sent, Sent::Batch { .. }) { "B1" } else { "E3" };
             findings.broken(rule, || {
-                let (node, expected) = (name(node), (&decision.owner, &decision.sent, &decision.outcome));
+                let (node, expected) =
+                    (name(node), (&decision.owner, &decision.sent, &decision.outcome));
                 format!(
-                    "{node} answers {sent:?} with {told:?}, but the result of entry {revision} is {expected:?}"
+                    "{node} answers {sent:?} with {told:?}, but the result of entry {revision} is \
+                     {expected:?}"
                 )
             });
         }
         if core::mem::replace(&mut decision.told, true) {
-            findings.broken("E3", || format!("{} answers two writes with entry {revision}", name(node)));
+            findings.broken("E3", || {
+                format!("{} answers two writes with entry {revision}", name(node))
+            });
         }
         if revision <= before {
             findings.broken("E8", || {
                 let node = name(node);
-                format!("{node} answers a write with revision {revision}, but {before} was committed before the request")
+                format!(
+                    "{node} answers a write with revision {revision}, but {before} was committed \
+                     before the request"
+                )
             });
         }
     }
@@ -568,7 +620,8 @@ impl Clients {
             if let Some(at) = self.store.decided_at(&id, before, applied) {
                 findings.broken("V2", || {
                     format!(
-                        "{} has applied {at}, for which the request {ticket} waits, but does not answer it",
+                        "{} has applied {at}, for which the request {ticket} waits, but does not \
+                         answer it",
                         name(node)
                     )
                 });
@@ -576,7 +629,8 @@ impl Clients {
         }
     }
 
-    /// Checks that a node reports every change, in order, from the first that it reports. An observer counts as a member.
+    /// Checks that a node reports every change, in order, from the first that it reports. An
+    /// observer counts as a member.
     pub(crate) fn reported(
         &mut self,
         node: usize,
@@ -598,7 +652,8 @@ impl Clients {
                 _ => {}
             }
         }
-        // A removed node may become a member again. It then reports all changes in between as one gap.
+        // A removed node may become a member again. It then reports all changes in between as one
+        // gap.
         if !is_member {
             return;
         }
@@ -607,24 +662,31 @@ impl Clients {
         if let Some(missed) = missed.filter(|missed| missed.revision <= life.applied) {
             findings.broken("E6", || {
                 let (node, revision, applied) = (name(node), missed.revision, life.applied);
-                format!("{node} has applied {applied}, but does not report the change of revision {revision}")
+                format!(
+                    "{node} has applied {applied}, but does not report the change of revision \
+                     {revision}"
+                )
             });
             self.lives[node].next_change = None;
         }
     }
 
-    /// Checks a report that changes up to here were skipped: the node has applied them, and has reported none
-    /// after them.
+    /// Checks a report that changes up to here were skipped: the node has applied them, and has
+    /// reported none after them.
     fn check_resync(&mut self, node: usize, revision: u64, findings: &mut Findings) {
         let changes = self.store.changes();
         let life = &mut self.lives[node];
         let next = changes.partition_point(|known| known.revision <= revision);
-        let is_news = life.resynced < revision && life.next_change.is_none_or(|former| former <= next);
+        let is_news =
+            life.resynced < revision && life.next_change.is_none_or(|former| former <= next);
         if !is_news || revision > life.applied {
             let applied = life.applied;
             return findings.broken("E6", || {
                 let node = name(node);
-                format!("{node} skips events up to {revision}, but has applied only up to {applied}, or has reported later events")
+                format!(
+                    "{node} skips events up to {revision}, but has applied only up to {applied}, \
+                     or has reported later events"
+                )
             });
         }
         life.resynced = revision;
@@ -645,10 +707,17 @@ impl Clients {
             let (node, told) = (name(node), change.revision);
             match changes.get(next) {
                 Some(next) if is_applied => {
-                    format!("{node} reports the change of revision {told}, but the next one is that of revision {}", next.revision)
+                    format!(
+                        "{node} reports the change of revision {told}, but the next one is that \
+                         of revision {}",
+                        next.revision
+                    )
                 }
                 _ => {
-                    format!("{node} reports the change of revision {told}, which is not committed, or not applied there")
+                    format!(
+                        "{node} reports the change of revision {told}, which is not committed, or \
+                         not applied there"
+                    )
                 }
             }
         });
@@ -659,8 +728,9 @@ impl Clients {
         if let Some((ticket, pending)) =
             self.pending.iter().find(|(_, pending)| alone.contains(&pending.node))
         {
-            findings
-                .broken("V2", || format!("{} has never answered the request {ticket}", name(pending.node)));
+            findings.broken("V2", || {
+                format!("{} has never answered the request {ticket}", name(pending.node))
+            });
         }
     }
 }

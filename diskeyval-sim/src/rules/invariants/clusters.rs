@@ -1,5 +1,6 @@
-//! Tracks several clusters: the one that was bootstrapped, one for each node that was forced to start a
-//! new cluster, and one for each set of replicas that bootstraps its own. Each has its own log, leaders and clients.
+//! Tracks several clusters: the one that was bootstrapped, one for each node that was forced to
+//! start a new cluster, and one for each set of replicas that bootstraps its own. Each has its own
+//! log, leaders and clients.
 
 use diskeyval_core::{ClusterId, EntryId, NodeId};
 use diskeyval_proto::Record;
@@ -85,16 +86,22 @@ impl Clusters {
         };
     }
 
-    /// Handles that a node serves a client from now on. Returns whether it belongs to another cluster than the last one.
+    /// Handles that a node serves a client from now on. Returns whether it belongs to another
+    /// cluster than the last one.
     pub(super) fn serves(&mut self, node: usize, client: u64, findings: &mut Findings) -> bool {
         let next = self.at_welcome.get(&(node, client)).copied().unwrap_or(0);
         let former = self.of_clients.insert(client, next).unwrap_or(0);
         if former != next {
-            let (seen, revision) =
-                (self.clusters[former].clients.seen_by(client), self.clusters[next].clients.store.applied());
+            let (seen, revision) = (
+                self.clusters[former].clients.seen_by(client),
+                self.clusters[next].clients.store.applied(),
+            );
             if revision < seen {
                 findings.broken("C2", || {
-                    format!("c{client} has seen revision {seen}, and follows another cluster, which is at revision {revision}")
+                    format!(
+                        "c{client} has seen revision {seen}, and follows another cluster, which \
+                         is at revision {revision}"
+                    )
                 });
             }
             let requests = self.clusters[former].clients.client_leaves(client);
@@ -120,21 +127,21 @@ impl Clusters {
         self.was_asked[node] = false;
     }
 
-    /// Records that a node may reset. A node that forced a new cluster and is damaged now may not know that
-    /// it has left the others.
+    /// Records that a node may reset. A node that forced a new cluster and is damaged now may not
+    /// know that it has left the others.
     pub(super) fn may_reset(&mut self, node: usize) {
         self.clusters.iter_mut().for_each(|era| era.facts.may_reset(node));
     }
 
-    /// Records that a node has quarantined all its data, of whichever cluster. The first cluster admits it
-    /// again.
+    /// Records that a node has quarantined all its data, of whichever cluster. The first cluster
+    /// admits it again.
     pub(super) fn was_reset(&mut self, node: usize, findings: &mut Findings) {
         self.clusters.iter_mut().for_each(|era| era.facts.was_reset(node, findings));
         self.of[node] = self.home[node];
     }
 
-    /// Handles that a running node has replaced its log by a snapshot, which may be the start of a new
-    /// cluster.
+    /// Handles that a running node has replaced its log by a snapshot, which may be the start of a
+    /// new cluster.
     pub(super) fn replaces_log(&mut self, node: usize, base: EntryId, findings: &mut Findings) {
         let facts = &self.clusters[self.of[node]].facts;
         let is_alone = self.was_asked[node] && facts.committed_at(base).is_none();
@@ -151,11 +158,12 @@ impl Clusters {
         });
         let knows = |era: &Cluster| base.is_some_and(|base| era.facts.committed_at(base).is_some());
         let life = incarnation(kept).filter(|_| self.was_asked[node]);
-        // Two nodes that force new clusters from equal logs begin with the same entry. A node that does so by
-        // its directory has a new incarnation then.
+        // Two nodes that force new clusters from equal logs begin with the same entry. A node that
+        // does so by its directory has a new incarnation then.
         let is_another = self.of(node).facts.life(node) != life;
-        let is_alone =
-            |base: &EntryId| base.index.0 > LEAP && (is_another || !self.clusters.iter().any(knows));
+        let is_alone = |base: &EntryId| {
+            base.index.0 > LEAP && (is_another || !self.clusters.iter().any(knows))
+        };
         if let (Some(base), Some(life)) = (base.filter(is_alone), life) {
             let facts = &self.of(node).facts;
             let held = facts.held(node, base, findings);
@@ -164,8 +172,8 @@ impl Clusters {
             self.begin(node, base, next, held);
             return true;
         }
-        // It was asked to force a new cluster, but crashed before that was durable. It still belongs to the
-        // former one.
+        // It was asked to force a new cluster, but crashed before that was durable. It still
+        // belongs to the former one.
         let own = self.of[node];
         let era = if knows(&self.clusters[own]) {
             own
@@ -174,7 +182,10 @@ impl Clusters {
         };
         if era != self.of[node] && self.of(node).facts.has_durable_cluster(node) {
             findings.broken("S15", || {
-                format!("{} has forced a new cluster, but opens as a member of the former one", name(node))
+                format!(
+                    "{} has forced a new cluster, but opens as a member of the former one",
+                    name(node)
+                )
             });
         }
         self.of[node] = era;
@@ -206,7 +217,10 @@ impl Clusters {
         let mut others = self.clusters.iter().map(|other| other.facts.cluster().or(other.cluster));
         if cluster.is_none() || others.any(|other| other == cluster) {
             findings.broken("S12", || {
-                format!("{} has forced a new cluster, but its cluster id is not new", name(turn.node))
+                format!(
+                    "{} has forced a new cluster, but its cluster id is not new",
+                    name(turn.node)
+                )
             });
         }
         self.clusters[era].cluster = cluster;

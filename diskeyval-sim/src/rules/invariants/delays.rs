@@ -32,7 +32,8 @@ impl Delays {
         self.postponed.push(Vec::new());
     }
 
-    /// Checks a node at the end of a turn. For each follower, `told` has what it was sent, and what it could be sent.
+    /// Checks a node at the end of a turn. For each follower, `told` has what it was sent, and what
+    /// it could be sent.
     pub(crate) fn check<'t>(
         &mut self,
         node: usize,

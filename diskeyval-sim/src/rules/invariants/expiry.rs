@@ -16,7 +16,8 @@ use crate::trace::observe::{ClientTurn, Turn};
 pub(super) struct Expiry {
     /// The longest time that nodes can have counted, one continuing where another has stopped.
     counted: Duration,
-    /// A turn of a calm node counts for no more than this, and any other turn for no more than the longest patience.
+    /// A turn of a calm node counts for no more than this, and any other turn for no more than the
+    /// longest patience.
     election_timeout: Duration,
     /// The node of the next turn is calm.
     is_calm: bool,
@@ -47,7 +48,14 @@ impl Expiry {
     pub(super) fn new(nodes: usize, election_timeout: Duration, has_even_clocks: bool) -> Expiry {
         let nodes = vec![Node::default(); nodes];
         let clients = SmallMap::new();
-        Expiry { counted: Duration::ZERO, election_timeout, is_calm: false, has_even_clocks, nodes, clients }
+        Expiry {
+            counted: Duration::ZERO,
+            election_timeout,
+            is_calm: false,
+            has_even_clocks,
+            nodes,
+            clients,
+        }
     }
 
     pub(super) fn add_node(&mut self) {
@@ -84,7 +92,8 @@ impl Expiry {
 
     /// Notes the time of a turn, and which leases its node has now.
     pub(super) fn turn(&mut self, turn: &Turn<'_>) {
-        let most = self.election_timeout * if core::mem::take(&mut self.is_calm) { 1 } else { MAX_PATIENCE };
+        let most = self.election_timeout
+            * if core::mem::take(&mut self.is_calm) { 1 } else { MAX_PATIENCE };
         let node = &mut self.nodes[turn.node];
         let (since, from) = node.last.map_or((Duration::ZERO, self.counted), |(last, counted)| {
             (turn.clock.since(last).min(most), counted)
@@ -104,8 +113,14 @@ impl Expiry {
         }
     }
 
-    /// Notes the leases of a client, and checks that it believes in none that has ended, or that is one of another cluster.
-    pub(super) fn client_turn(&mut self, turn: &ClientTurn<'_>, clients: &Clients, findings: &mut Findings) {
+    /// Notes the leases of a client, and checks that it believes in none that has ended, or that is
+    /// one of another cluster.
+    pub(super) fn client_turn(
+        &mut self,
+        turn: &ClientTurn<'_>,
+        clients: &Clients,
+        findings: &mut Findings,
+    ) {
         let leases = self.clients.entry(turn.client).or_default();
         leases.changed(turn.leases);
         if self.has_even_clocks {
@@ -126,7 +141,9 @@ impl Leases {
     fn answered(&mut self, ticket: Ticket, answer: &Answer) {
         match (self.asked.remove(&ticket), answer) {
             (Some(handle), Answer::Leased(Ok(id))) => _ = self.ids.insert(handle, *id),
-            (Some(handle), Answer::Batched(Ok(lock))) => _ = self.ids.insert(handle, LeaseId(lock.revision)),
+            (Some(handle), Answer::Batched(Ok(lock))) => {
+                _ = self.ids.insert(handle, LeaseId(lock.revision))
+            }
             _ => {}
         }
     }
@@ -140,11 +157,19 @@ impl Leases {
         }
     }
 
-    fn check(&self, who: impl Fn() -> String, now: Instant, clients: &Clients, findings: &mut Findings) {
+    fn check(
+        &self,
+        who: impl Fn() -> String,
+        now: Instant,
+        clients: &Clients,
+        findings: &mut Findings,
+    ) {
         let held = self.valid.iter().filter(|(_, valid_until)| **valid_until > now);
         for lease in held.filter_map(|(handle, _)| self.ids.get(handle)) {
             if !clients.store.has_lease(*lease) {
-                findings.broken("T1", || format!("{} believes in its lease {lease}, which has ended", who()));
+                findings.broken("T1", || {
+                    format!("{} believes in its lease {lease}, which has ended", who())
+                });
             }
         }
     }

@@ -1,13 +1,13 @@
 //! The reference model: the true state of a whole cluster, kept outside the nodes.
 //!
-//! It expresses Raft as sets of facts: which votes are durable, who leads which term, what was proposed, what
-//! every disk holds, what is committed. Each step of a node must be a legal step here; otherwise a rule is
-//! violated. The input is plain data (records, numbers, claims). A node's own bookkeeping is used only where
-//! nothing else shows the fact.
+//! It expresses Raft as sets of facts: which votes are durable, who leads which term, what was
+//! proposed, what every disk holds, what is committed. Each step of a node must be a legal step
+//! here; otherwise a rule is violated. The input is plain data (records, numbers, claims). A node's
+//! own bookkeeping is used only where nothing else shows the fact.
 //!
-//! Order of reading: disks are here, elections in `elections.rs`, the entries of leaders in `entries.rs`,
-//! memberships in `seats.rs`, commits in `commits.rs` and `shared_commits.rs`, messages in `words.rs`, new clusters from one node in
-//! `recoveries.rs`.
+//! Order of reading: disks are here, elections in `elections.rs`, the entries of leaders in
+//! `entries.rs`, memberships in `seats.rs`, commits in `commits.rs` and `shared_commits.rs`,
+//! messages in `words.rs`, new clusters from one node in `recoveries.rs`.
 
 mod commits;
 mod elections;
@@ -39,20 +39,23 @@ pub(crate) use recoveries::LEAP;
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Facts {
     names: Vec<NodeId>,
-    /// The number of initial members, which are the first nodes. With discovery it is 0: a genesis names its voters.
+    /// The number of initial members, which are the first nodes. With discovery it is 0: a genesis
+    /// names its voters.
     founders: usize,
     pub(crate) tree: Tree,
     nodes: Vec<Node>,
-    /// Every incarnation that ever existed. The storage of a lost disk keeps its last durable state.
+    /// Every incarnation that ever existed. The storage of a lost disk keeps its last durable
+    /// state.
     storages: Vec<Storage>,
     /// Durable votes: for which node a storage has voted in a term.
     votes: BTreeMap<(usize, u64), usize>,
     /// To which incarnation of a candidate a storage has granted its vote in a term.
     granted: BTreeMap<(usize, u64), usize>,
-    /// The leaders of each term. There are two only after a bootstrap that failed; see `elections.rs`.
+    /// The leaders of each term. There are two only after a bootstrap that failed; see
+    /// `elections.rs`.
     leaderships: BTreeMap<u64, Vec<Leadership>>,
-    /// The committed entries, and the term in which each was committed. The first is the entry after the
-    /// origin.
+    /// The committed entries, and the term in which each was committed. The first is the entry
+    /// after the origin.
     committed: Vec<(Place, u64)>,
     /// The index after which the log of this cluster begins.
     origin: u64,
@@ -254,8 +257,8 @@ impl Facts {
         node.goes_by = (EntryId::default(), EMPTY);
     }
 
-    /// Checks that a restart finds everything that was durable, possibly followed by the beginning of what
-    /// was being written. That part then counts as durable, since the node relies on it.
+    /// Checks that a restart finds everything that was durable, possibly followed by the beginning
+    /// of what was being written. That part then counts as durable, since the node relies on it.
     fn check_recovery(
         &mut self,
         at: usize,
@@ -263,7 +266,8 @@ impl Facts {
         kept: &[Record],
         findings: &mut Findings,
     ) {
-        // Damage has to be detected, or must have no effect: everything that was promised is still there.
+        // Damage has to be detected, or must have no effect: everything that was promised is still
+        // there.
         let is_damaged = self.nodes[at].is_damaged;
         let rule = |rule: &'static str| if is_damaged { "D2" } else { rule };
         let storage = match self.nodes[at].storage {
@@ -277,8 +281,9 @@ impl Facts {
             },
         };
         if self.storages[storage].incarnation != incarnation {
-            return findings
-                .broken(rule("S15"), || format!("{} finds the disk of another incarnation", name(at)));
+            return findings.broken(rule("S15"), || {
+                format!("{} finds the disk of another incarnation", name(at))
+            });
         }
         let found = self.found(at, kept, rule("S15"), findings);
         self.nodes[at].now = found;
@@ -288,7 +293,8 @@ impl Facts {
         }
         let pending = &self.nodes[at].pending;
         if let Some(place) = pending.iter().position(|(_, image)| *image == found) {
-            let images: Vec<Image> = pending.iter().take(place + 1).map(|(_, image)| *image).collect();
+            let images: Vec<Image> =
+                pending.iter().take(place + 1).map(|(_, image)| *image).collect();
             images.into_iter().for_each(|image| self.make_durable(at, image, findings));
             return;
         }
@@ -301,7 +307,8 @@ impl Facts {
         if known.all(|image| (image.term, image.vote) != (found.term, found.vote)) {
             findings.broken(rule("S3"), || {
                 format!(
-                    "{} finds term {} on its disk with a vote for {}, and had made durable term {} with a vote for {}",
+                    "{} finds term {} on its disk with a vote for {}, and had made durable term \
+                     {} with a vote for {}",
                     name(at),
                     found.term,
                     voted(found.vote),
@@ -314,13 +321,14 @@ impl Facts {
             let (found, durable) = (self.tree.index(found.last), self.tree.index(durable.last));
             let (node, more) = (name(at), self.nodes[at].pending.len());
             format!(
-                "{node} finds a log up to {found}; another, up to {durable}, was durable, and none of {more} that were to be is it"
+                "{node} finds a log up to {found}; another, up to {durable}, was durable, and \
+                 none of {more} that were to be is it"
             )
         });
     }
 
-    /// Handles a crash after a leader's snapshot became durable in place of the log, but before the node
-    /// could report that. Returns the former state of the log if the snapshot was found.
+    /// Handles a crash after a leader's snapshot became durable in place of the log, but before the
+    /// node could report that. Returns the former state of the log if the snapshot was found.
     fn replaced(&self, at: usize, durable: Image, found: Image, kept: &[Record]) -> Option<Image> {
         let base = kept.iter().find_map(|record| match record {
             Record::Base { last } => self.committed_at(*last),
@@ -329,13 +337,20 @@ impl Facts {
         let pending = self.nodes[at].pending.iter().map(|(_, image)| *image);
         let mut known = core::iter::once(durable).chain(pending);
         let fits = |image: &Image| {
-            (image.term, image.vote) == (found.term, found.vote) && !self.tree.holds(image.last, base)
+            (image.term, image.vote) == (found.term, found.vote)
+                && !self.tree.holds(image.last, base)
         };
         known.find(fits).filter(|_| found.last == base)
     }
 
     /// Returns the state that the records found at a restart describe.
-    fn found(&mut self, at: usize, kept: &[Record], rule: &'static str, findings: &mut Findings) -> Image {
+    fn found(
+        &mut self,
+        at: usize,
+        kept: &[Record],
+        rule: &'static str,
+        findings: &mut Findings,
+    ) -> Image {
         let mut found = Image { is_named: true, ..NOTHING };
         for record in kept {
             match record {
@@ -367,7 +382,9 @@ impl Facts {
 
     /// Records that everything up to this record is durable.
     pub(crate) fn stored(&mut self, at: usize, up_to: u64, findings: &mut Findings) {
-        while let Some((_, image)) = self.nodes[at].pending.pop_front_if(|(number, _)| *number <= up_to) {
+        while let Some((_, image)) =
+            self.nodes[at].pending.pop_front_if(|(number, _)| *number <= up_to)
+        {
             self.make_durable(at, image, findings);
         }
     }
@@ -394,8 +411,9 @@ impl Facts {
         }
     }
 
-    /// Records a crash. With `wiped`, the disk is lost, but its last durable state still counts for what it
-    /// had promised. Whether pending writes were done is known only after the node has opened again.
+    /// Records a crash. With `wiped`, the disk is lost, but its last durable state still counts for
+    /// what it had promised. Whether pending writes were done is known only after the node has
+    /// opened again.
     pub(crate) fn crashed(&mut self, at: usize, wiped: bool) {
         let node = &mut self.nodes[at];
         node.up = false;
@@ -435,7 +453,10 @@ impl Facts {
                 let own = self.nodes[at].storage.map(|storage| self.storages[storage].incarnation);
                 if own != Some(*incarnation) {
                     findings.broken("S2", || {
-                        format!("{} records the incarnation {incarnation}, but has another one", name(at))
+                        format!(
+                            "{} records the incarnation {incarnation}, but has another one",
+                            name(at)
+                        )
                     });
                 }
             }
@@ -443,7 +464,9 @@ impl Facts {
             Record::Entry { index, bytes } => self.appended(at, index.0, bytes, findings),
             Record::Truncate { behind } => {
                 let next = match next {
-                    Some(Record::Entry { index, bytes }) if index.0 == behind.0 + 1 => Follows::Entry(bytes),
+                    Some(Record::Entry { index, bytes }) if index.0 == behind.0 + 1 => {
+                        Follows::Entry(bytes)
+                    }
                     _ => Follows::Nothing,
                 };
                 self.truncated(at, behind.0, next, findings);
@@ -477,10 +500,18 @@ impl Facts {
     }
 
     /// Creates a storage.
-    fn named(&mut self, at: usize, incarnation: Incarnation, findings: &mut Findings) -> Option<usize> {
+    fn named(
+        &mut self,
+        at: usize,
+        incarnation: Incarnation,
+        findings: &mut Findings,
+    ) -> Option<usize> {
         if self.storage_of(incarnation).is_some() {
             findings.broken("S2", || {
-                format!("{} chooses the incarnation {incarnation}, which is already in use", name(at))
+                format!(
+                    "{} chooses the incarnation {incarnation}, which is already in use",
+                    name(at)
+                )
             });
             return None;
         }
@@ -495,7 +526,9 @@ impl Facts {
         let vote = vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY));
         let now = self.nodes[at].now;
         if term < now.term {
-            findings.broken("S3", || format!("{} returns from term {} to term {term}", name(at), now.term));
+            findings.broken("S3", || {
+                format!("{} returns from term {} to term {term}", name(at), now.term)
+            });
         }
         if term == now.term && now.vote.is_some() && vote != now.vote {
             findings.broken("S2", || {
@@ -518,10 +551,13 @@ impl Facts {
             self.check_steps(at, &before, &vitals, findings);
         }
         let last = self.tree.entry(now.last);
-        if (vitals.term.0, vitals.last.index.0, vitals.last.term.0) != (now.term, last.index, last.term) {
+        if (vitals.term.0, vitals.last.index.0, vitals.last.term.0)
+            != (now.term, last.index, last.term)
+        {
             findings.broken("S4", || {
                 format!(
-                    "{} is in term {} with a log up to {}, but has recorded term {} and a log up to {}@{}",
+                    "{} is in term {} with a log up to {}, but has recorded term {} and a log up \
+                     to {}@{}",
                     name(at),
                     vitals.term,
                     vitals.last,
@@ -545,11 +581,16 @@ impl Facts {
 
     /// Checks that a node has the vote in memory that it has recorded.
     pub(crate) fn has_voted(&self, at: usize, vote: Option<&NodeId>, findings: &mut Findings) {
-        let (vote, now) = (vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY)), self.nodes[at].now);
+        let (vote, now) =
+            (vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY)), self.nodes[at].now);
         if vote != now.vote {
             findings.broken("S4", || {
-                let (node, term, vote, recorded) = (name(at), now.term, voted(vote), voted(now.vote));
-                format!("{node} votes for {vote} in term {term}, but has recorded a vote for {recorded}")
+                let (node, term, vote, recorded) =
+                    (name(at), now.term, voted(vote), voted(now.vote));
+                format!(
+                    "{node} votes for {vote} in term {term}, but has recorded a vote for \
+                     {recorded}"
+                )
             });
         }
     }
@@ -562,7 +603,9 @@ impl Facts {
         ];
         for (what, from, to) in steps {
             if to < from {
-                findings.broken("S3", || format!("the {what} of {} decreases from {from} to {to}", name(at)));
+                findings.broken("S3", || {
+                    format!("the {what} of {} decreases from {from} to {to}", name(at))
+                });
             }
         }
         if vitals.applied > vitals.commit || vitals.commit > vitals.last.index {
@@ -599,18 +642,19 @@ impl Facts {
         }
     }
 
-    /// Ends the run. All members that have applied anything must have been compared by then, except for a
-    /// node that was removed: it may have been there for a moment only.
+    /// Ends the run. All members that have applied anything must have been compared by then, except
+    /// for a node that was removed: it may have been there for a moment only.
     pub(crate) fn finished(&self, findings: &mut Findings) {
-        let has_applied = |at: &usize| self.nodes[*at].vitals.applied > Index(0) && self.is_seated(*at);
+        let has_applied =
+            |at: &usize| self.nodes[*at].vitals.applied > Index(0) && self.is_seated(*at);
         let applied = (0..self.nodes.len()).filter(has_applied).count();
         if applied > 1 && self.comparisons.hashes == 0 {
             findings.broken("S11", || "no states of two nodes were compared".into());
         }
     }
 
-    /// Returns whether this incarnation of the node is an admitted member by the committed log, and so must
-    /// have everything.
+    /// Returns whether this incarnation of the node is an admitted member by the committed log, and
+    /// so must have everything.
     pub(crate) fn is_seated(&self, at: usize) -> bool {
         let Some(storage) = self.nodes[at].storage else { return false };
         let Some((last, _)) = self.committed.last() else { return false };

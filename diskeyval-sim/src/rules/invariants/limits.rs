@@ -8,8 +8,8 @@ use super::findings::Findings;
 use crate::trace::notes::name;
 use crate::trace::observe::Turn;
 
-/// The overhead of an entry in addition to its key and value, rounded up. The log's own limit counts less of
-/// it.
+/// The overhead of an entry in addition to its key and value, rounded up. The log's own limit
+/// counts less of it.
 const ENTRY: usize = 256;
 
 /// The largest frame, unless a single entry is larger, with its header.
@@ -42,11 +42,17 @@ impl Caps {
         self.full.push(false);
     }
 
-    pub(crate) fn check(&mut self, node: usize, vitals: &Vitals, burden: &Burden, findings: &mut Findings) {
+    pub(crate) fn check(
+        &mut self,
+        node: usize,
+        vitals: &Vitals,
+        burden: &Burden,
+        findings: &mut Findings,
+    ) {
         let limits = &self.limits;
-        // A full log does not prevent the first entry of a leader, a genesis, or entries about members. And a
-        // leader accepts what its own log has space for, but the log of a follower may reach back further, to
-        // its own last snapshot.
+        // A full log does not prevent the first entry of a leader, a genesis, or entries about
+        // members. And a leader accepts what its own log has space for, but the log of a follower
+        // may reach back further, to its own last snapshot.
         let elections = usize::try_from(vitals.term.0).unwrap_or(usize::MAX);
         let beside = elections.saturating_add(16).saturating_mul(ENTRY);
         let log = limits.log_bytes.saturating_mul(2).saturating_add(beside);
@@ -55,7 +61,9 @@ impl Caps {
         let write_bytes = if burden.writes == 0 { 0 } else { limits.max_write_bytes };
         let mut check = |what, held, cap| {
             if held > cap {
-                findings.broken("V7", || format!("{} has {held} {what}, but the limit is {cap}", name(node)));
+                findings.broken("V7", || {
+                    format!("{} has {held} {what}, but the limit is {cap}", name(node))
+                });
             }
         };
         check("log bytes", burden.log, log);
@@ -71,27 +79,36 @@ impl Caps {
         self.check_leader(node, vitals, burden, findings);
     }
 
-    /// Checks that a leader sends entries without an acknowledgement only up to the size of the window.
+    /// Checks that a leader sends entries without an acknowledgement only up to the size of the
+    /// window.
     pub(crate) fn check_window(&self, node: usize, belief: &Belief<'_>, findings: &mut Findings) {
         let cap = self.limits.append_window;
         if belief.before_last_append >= cap {
             findings.broken("V7", || {
                 let (sent, peer) = (belief.before_last_append, belief.peer);
                 format!(
-                    "{} sends entries to {peer} while {sent} bytes are not acknowledged, but the limit is {cap}",
+                    "{} sends entries to {peer} while {sent} bytes are not acknowledged, but the \
+                     limit is {cap}",
                     name(node)
                 )
             });
         }
     }
 
-    /// Checks that a leader lets its log, and the uncommitted part of it, grow only up to the limits. Both
-    /// may have been larger when it was elected. A follower may hold more, since it learns late what is
-    /// committed, and accepts the whole log of the leader.
-    fn check_leader(&mut self, node: usize, vitals: &Vitals, burden: &Burden, findings: &mut Findings) {
+    /// Checks that a leader lets its log, and the uncommitted part of it, grow only up to the
+    /// limits. Both may have been larger when it was elected. A follower may hold more, since it
+    /// learns late what is committed, and accepts the whole log of the leader.
+    fn check_leader(
+        &mut self,
+        node: usize,
+        vitals: &Vitals,
+        burden: &Burden,
+        findings: &mut Findings,
+    ) {
         let term = vitals.term.0;
         let present = Leadership { term, log: burden.log, uncommitted: burden.uncommitted };
-        let former = self.leaderships[node].replace(present).filter(|leadership| leadership.term == term);
+        let former =
+            self.leaderships[node].replace(present).filter(|leadership| leadership.term == term);
         if vitals.role != RaftRole::Leader {
             self.leaderships[node] = None;
         } else if let Some(former) = former {
@@ -106,7 +123,10 @@ impl Caps {
             for (what, held, cap) in held {
                 if held > cap.saturating_add(16 * ENTRY) {
                     findings.broken("V7", || {
-                        format!("the leader {} has {held} {what}, but the limit is {cap}", name(node))
+                        format!(
+                            "the leader {} has {held} {what}, but the limit is {cap}",
+                            name(node)
+                        )
                     });
                 }
             }
@@ -163,7 +183,10 @@ mod tests {
     fn every_exceeded_limit_is_found() {
         let nothing = Burden::default();
         let role = RaftRole::Leader;
-        assert!(!broken(Burden { log: 10_000, unsent: 1_000, writes: 4, reads: 5, ..nothing }, role));
+        assert!(!broken(
+            Burden { log: 10_000, unsent: 1_000, writes: 4, reads: 5, ..nothing },
+            role
+        ));
         assert!(broken(Burden { log: 15_000, ..nothing }, role));
         assert!(!broken(Burden { log: 15_000, ..nothing }, RaftRole::Follower));
         assert!(broken(Burden { log: 30_000, ..nothing }, RaftRole::Follower));

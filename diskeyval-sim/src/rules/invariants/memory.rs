@@ -1,8 +1,9 @@
 //! M1: the bytes that an engine holds stay within a formula.
 //!
-//! The bytes are measured, not taken from the counters of the engine: its `Hash` visits every key, value, entry and buffer. The
-//! formula takes the size of the data from the reference model. For log, writes and received bytes it takes what the engine
-//! admits to, which V7 compares with the limits. So a run with a large log limit is checked as closely as one with a small limit.
+//! The bytes are measured, not taken from the counters of the engine: its `Hash` visits every key,
+//! value, entry and buffer. The formula takes the size of the data from the reference model. For
+//! log, writes and received bytes it takes what the engine admits to, which V7 compares with the
+//! limits. So a run with a large log limit is checked as closely as one with a small limit.
 
 use core::hash::{Hash, Hasher};
 
@@ -23,17 +24,20 @@ const SMALL_THINGS: usize = 32 << 10;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Memory {
-    /// The number of scans that clients outside the cluster have asked for. Each may keep a former state alive, and its answer.
+    /// The number of scans that clients outside the cluster have asked for. Each may keep a former
+    /// state alive, and its answer.
     scans: usize,
     pub(super) has_bounded_turns: bool,
 }
 
 impl Memory {
     pub(super) fn client_asked(&mut self, request: &Request) {
-        self.scans += usize::from(matches!(request, Request::Scan { .. } | Request::ViewWith { .. }));
+        self.scans +=
+            usize::from(matches!(request, Request::Scan { .. } | Request::ViewWith { .. }));
     }
 
-    /// Checks the events of each turn, and the whole node now and then. `before` is its state before the turn.
+    /// Checks the events of each turn, and the whole node now and then. `before` is its state
+    /// before the turn.
     pub(super) fn check(
         &self,
         turn: &Turn<'_>,
@@ -67,25 +71,42 @@ impl Memory {
         if held > allowed {
             findings.broken("M1", || {
                 let terms = terms.map(|(what, bytes)| format!("{bytes} for {what}")).join(", ");
-                format!("{} holds {held} bytes, but only {allowed} are explained: {terms}", name(turn.node))
+                format!(
+                    "{} holds {held} bytes, but only {allowed} are explained: {terms}",
+                    name(turn.node)
+                )
             });
         }
     }
 
     /// Returns what a node may hold, term by term.
-    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 10] {
+    fn formula(
+        &self,
+        turn: &Turn<'_>,
+        sizes: Sizes,
+        limits: &Limits,
+    ) -> [(&'static str, usize); 10] {
         let burden = turn.engine.burden();
         // A leader may send a snapshot to each follower, and any other node receives one.
-        let transfers = if turn.vitals.role == RaftRole::Leader { turn.engine.beliefs().count() } else { 1 };
+        let transfers =
+            if turn.vitals.role == RaftRole::Leader { turn.engine.beliefs().count() } else { 1 };
         [
             // The state, the snapshot that is being written, and its encoded form.
             ("data", 3 * sizes.peak),
             // All receivers share one frozen state, and each has its window.
-            ("snapshots in transfer", sizes.peak + transfers * sizes.peak.min(limits.append_window)),
-            // Entries that are not applied yet are also on their way to the disk, and so may be some that were replaced or released.
+            (
+                "snapshots in transfer",
+                sizes.peak + transfers * sizes.peak.min(limits.append_window),
+            ),
+            // Entries that are not applied yet are also on their way to the disk, and so may be
+            // some that were replaced or released.
             ("the log", burden.log + burden.uncommitted + limits.max_uncommitted),
-            // Observers share these entries with each other, and one that lags by more than the limit is disconnected.
-            ("observers", turn.engine.queued_for_observers().min(limits.log_bytes.max(limits.buffer_bytes))),
+            // Observers share these entries with each other, and one that lags by more than the
+            // limit is disconnected.
+            (
+                "observers",
+                turn.engine.queued_for_observers().min(limits.log_bytes.max(limits.buffer_bytes)),
+            ),
             ("the history", limits.history_bytes + sizes.largest_entry),
             ("pinned views", (self.scans * sizes.peak).min(limits.buffer_bytes.max(sizes.peak))),
             ("unread pages", (self.scans * sizes.peak).min(limits.buffer_bytes + sizes.peak)),
@@ -114,7 +135,8 @@ fn bytes_of(value: &impl Hash) -> usize {
     bytes
 }
 
-/// Collects where the slices of a value begin and end. Only their overlaps count, and those are the same in every run.
+/// Collects where the slices of a value begin and end. Only their overlaps count, and those are the
+/// same in every run.
 #[derive(Default)]
 struct Slices(Vec<(usize, usize)>);
 
@@ -146,8 +168,12 @@ mod tests {
     #[test]
     fn shared_bytes_count_once_and_numbers_not_at_all() {
         let buffer = Bytes::from(vec![0; 1000]);
-        let parts =
-            [buffer.slice(..300), buffer.slice(200..500), buffer.slice(250..260), buffer.slice(900..)];
+        let parts = [
+            buffer.slice(..300),
+            buffer.slice(200..500),
+            buffer.slice(250..260),
+            buffer.slice(900..),
+        ];
         assert_eq!(bytes_of(&(&parts, 7u64, -1i32, Some(true))), 600);
         assert_eq!(bytes_of(&(&parts, Bytes::copy_from_slice(&buffer))), 1600);
     }

@@ -1,8 +1,8 @@
-//! S16: the condition for leases. A node that has confirmed a round of a leader votes for no other node as
-//! long as that round may justify a lease.
+//! S16: the condition for leases. A node that has confirmed a round of a leader votes for no other
+//! node as long as that round may justify a lease.
 //!
-//! The time counts from when the leader began the round. The follower heard of it later, and waits longer.
-//! This requires even clock rates, so it is checked only where leases are in use.
+//! The time counts from when the leader began the round. The follower heard of it later, and waits
+//! longer. This requires even clock rates, so it is checked only where leases are in use.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,11 +21,11 @@ pub(crate) struct Promises {
     pub(super) without_leases: SmallSet<usize>,
     /// When a leader first sent a round of its term.
     asked: BTreeMap<(usize, u64, u64), Time>,
-    /// Candidates that were told by their leader to start an election in this term. For them, no node has to
-    /// wait.
+    /// Candidates that were told by their leader to start an election in this term. For them, no
+    /// node has to wait.
     handed_over: BTreeSet<(usize, u64)>,
-    /// For each node: when the last round began that it has confirmed in this process run, and the term of
-    /// that round.
+    /// For each node: when the last round began that it has confirmed in this process run, and the
+    /// term of that round.
     promised: Vec<Option<(Time, u64)>>,
 }
 
@@ -52,7 +52,9 @@ impl Promises {
 
     fn says(&mut self, at: Time, node: usize, to: usize, claim: &Claim, findings: &mut Findings) {
         match *claim {
-            Claim::Heartbeat { term, round, .. } if round > 0 && !self.without_leases.contains(&node) => {
+            Claim::Heartbeat { term, round, .. }
+                if round > 0 && !self.without_leases.contains(&node) =>
+            {
                 self.asked.entry((node, term.0, round)).or_insert(at);
             }
             Claim::Confirmed { term, round } => {
@@ -63,13 +65,17 @@ impl Promises {
                 self.handed_over.insert((node, term.0));
             }
             Claim::VoteReply { term, pre: false, granted: true } => {
-                // A vote of an earlier term was waiting for the disk. It cannot elect a rival of that leader.
-                let Some((asked, _)) = self.promised[node].filter(|(_, of)| *of < term.0) else { return };
+                // A vote of an earlier term was waiting for the disk. It cannot elect a rival of
+                // that leader.
+                let Some((asked, _)) = self.promised[node].filter(|(_, of)| *of < term.0) else {
+                    return;
+                };
                 if at.since(asked) < self.lease && !self.handed_over.contains(&(to, term.0)) {
                     findings.broken("S16", || {
                         let (node, to, lease) = (name(node), name(to), self.lease);
                         format!(
-                            "{node} votes for {to} in term {term}, although it has confirmed a lease of {lease:?} at {asked}"
+                            "{node} votes for {to} in term {term}, although it has confirmed a \
+                             lease of {lease:?} at {asked}"
                         )
                     });
                 }
@@ -98,7 +104,8 @@ mod tests {
         let at = |millis| Time(0) + Duration::from_millis(millis);
         let (term, next) = (Term(1), Term(2));
         let heartbeat = Claim::Heartbeat { term, commit: Index(0), round: 5 };
-        let request = Claim::VoteRequest { term: next, pre: false, last: EntryId::default(), handed_over };
+        let request =
+            Claim::VoteRequest { term: next, pre: false, last: EntryId::default(), handed_over };
         let reply = Claim::VoteReply { term: next, pre: false, granted: true };
         promises.says(at(asked), 0, 1, &heartbeat, &mut findings);
         promises.says(at(heard), 0, 1, &heartbeat, &mut findings);
@@ -120,7 +127,13 @@ mod tests {
     fn s16_a_restarted_node_has_no_promises() {
         let (mut promises, mut findings) = (Promises::new(2, LEASE), Findings::default());
         let (term, round) = (Term(1), 1);
-        promises.says(Time(0), 0, 1, &Claim::Heartbeat { term, commit: Index(0), round }, &mut findings);
+        promises.says(
+            Time(0),
+            0,
+            1,
+            &Claim::Heartbeat { term, commit: Index(0), round },
+            &mut findings,
+        );
         promises.says(Time(0), 1, 0, &Claim::Confirmed { term, round }, &mut findings);
         promises.forget(1);
         let reply = Claim::VoteReply { term: Term(2), pre: false, granted: true };

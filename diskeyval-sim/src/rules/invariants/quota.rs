@@ -1,7 +1,7 @@
 //! M2: the state stays within the quota, and nodes count its bytes as the reference model does.
 //!
-//! A leader may never have heard the quota of a member that is down, so only the largest quota holds at all times. The recovery
-//! phase checks the least one.
+//! A leader may never have heard the quota of a member that is down, so only the largest quota
+//! holds at all times. The recovery phase checks the least one.
 
 use super::findings::Findings;
 use super::store::StoreModel;

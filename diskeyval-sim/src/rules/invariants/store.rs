@@ -1,22 +1,27 @@
-//! A reference model of the store: the state that a log of committed entries produces. It is written from
-//! these rules, as simply as possible and independently of the core:
+//! A reference model of the store: the state that a log of committed entries produces. It is
+//! written from these rules, as simply as possible and independently of the core:
 //!
 //! 1. Entries are applied in order, each once.
-//! 2. An entry opens a session if it names an incarnation that is an admitted member. The id of the session
-//!    is the index of that entry. The same boot gets the same session; the next boot of a node ends the
-//!    former session.
-//! 3. A write takes effect if its session is open, and its number was not applied before and is not below the
-//!    low-water mark of the session. A repeated write returns the first outcome. Each write raises the
-//!    low-water mark to the one that it names.
-//! 4. The operations of a batch are carried out in order. If one does not match, none has an effect, unless the batch is
-//!    independent. A check that does not match ends any batch. All changed keys get the revision of the batch.
-//! 5. A batch of a client also has a number in the client's session. It takes effect once, whatever nodes it was sent to.
-//! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes what is due, up to
-//!    4096 keys and the other keys of the last lease. Any other write of a key lets it stay, except an addition.
-//! 7. An operation can patch a value, or demand that its key is absent and was not deleted after a revision. That revision must not
-//!    lie before the first entry with such an operation, or with a count or an append.
-//! 8. A check can count the keys of a range. An append sets the key that its prefix, the revision and its number among the appends of
-//!    the batch make, unless a key lies at or after that one and has the same first digit.
+//! 2. An entry opens a session if it names an incarnation that is an admitted member. The id of the
+//!    session is the index of that entry. The same boot gets the same session; the next boot of a
+//!    node ends the former session.
+//! 3. A write takes effect if its session is open, and its number was not applied before and is not
+//!    below the low-water mark of the session. A repeated write returns the first outcome. Each
+//!    write raises the low-water mark to the one that it names.
+//! 4. The operations of a batch are carried out in order. If one does not match, none has an
+//!    effect, unless the batch is independent. A check that does not match ends any batch. All
+//!    changed keys get the revision of the batch.
+//! 5. A batch of a client also has a number in the client's session. It takes effect once, whatever
+//!    nodes it was sent to.
+//! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes
+//!    what is due, up to 4096 keys and the other keys of the last lease. Any other write of a key
+//!    lets it stay, except an addition.
+//! 7. An operation can patch a value, or demand that its key is absent and was not deleted after a
+//!    revision. That revision must not lie before the first entry with such an operation, or with a
+//!    count or an append.
+//! 8. A check can count the keys of a range. An append sets the key that its prefix, the revision
+//!    and its number among the appends of the batch make, unless a key lies at or after that one
+//!    and has the same first digit.
 
 mod batch;
 mod clients;
@@ -131,7 +136,8 @@ impl StoreModel {
             }
             What::Members { seats, outgoing, learners } => {
                 self.seats = [&seats[..], outgoing, learners].concat();
-                self.sessions.retain(|_, session| self.seats.iter().any(|(node, _)| *node == session.node));
+                self.sessions
+                    .retain(|_, session| self.seats.iter().any(|(node, _)| *node == session.node));
                 None
             }
             What::OpenSession { node, incarnation, boot } => {
@@ -148,7 +154,8 @@ impl StoreModel {
             }
             What::Batch { session, seq, floor, time, client, batch } => {
                 self.advance(*time);
-                if level_three(batch).any(|more| more.patch.is_some() || more.absent_since.is_some())
+                if level_three(batch)
+                    .any(|more| more.patch.is_some() || more.absent_since.is_some())
                     || needs_level_four(batch)
                 {
                     self.level_three_at.get_or_insert(self.applied);
@@ -156,7 +163,8 @@ impl StoreModel {
                 self.write(*session, *seq, *floor, *client, || Sent::batch(batch))
             }
         };
-        let took = decision.as_ref().filter(|decision| decision.outcome.has_set_its_value(&decision.sent));
+        let took =
+            decision.as_ref().filter(|decision| decision.outcome.has_set_its_value(&decision.sent));
         let took = took.and_then(|decision| id_of(&decision.sent));
         self.decisions.extend(decision.map(|decision| (self.applied, decision)));
         took
@@ -183,8 +191,8 @@ impl StoreModel {
         self.seats = vec![alone];
     }
 
-    /// Returns the write of the last entry, if that had no effect because its session had declared the write
-    /// as ended.
+    /// Returns the write of the last entry, if that had no effect because its session had declared
+    /// the write as ended.
     pub(crate) fn ended(&self) -> Option<&WriteId> {
         self.ended.as_ref()
     }
@@ -193,7 +201,8 @@ impl StoreModel {
         if !self.seats.iter().any(|(id, bound)| id == node && *bound == Some(incarnation)) {
             return;
         }
-        let same_boot = |session: &Session| session.incarnation == incarnation && session.boot == boot;
+        let same_boot =
+            |session: &Session| session.incarnation == incarnation && session.boot == boot;
         if self.sessions.values().any(|session| session.node == *node && same_boot(session)) {
             return;
         }
@@ -257,8 +266,12 @@ impl StoreModel {
             Command::CompareAndSet { key, expect, value } => {
                 let is_as_expected = match expect {
                     Expect::Absent => current.is_none(),
-                    Expect::Value(expected) => current.as_ref().is_some_and(|(_, value)| value == expected),
-                    Expect::Revision(expected) => current.as_ref().is_some_and(|(at, _)| at == expected),
+                    Expect::Value(expected) => {
+                        current.as_ref().is_some_and(|(_, value)| value == expected)
+                    }
+                    Expect::Revision(expected) => {
+                        current.as_ref().is_some_and(|(at, _)| at == expected)
+                    }
                 };
                 if !is_as_expected {
                     return Outcome::Mismatch { revision, actual: current.map_or(0, |(at, _)| at) };
@@ -345,7 +358,13 @@ impl StoreModel {
     }
 
     /// Returns the lowest index within bounds at which a key has the state that was found.
-    pub(crate) fn found_at(&self, key: &Bytes, found: Option<&Versioned>, from: u64, to: u64) -> Option<u64> {
+    pub(crate) fn found_at(
+        &self,
+        key: &Bytes,
+        found: Option<&Versioned>,
+        from: u64,
+        to: u64,
+    ) -> Option<u64> {
         let versions = self.keys.get(key).map_or(&[][..], Vec::as_slice);
         let (at, until) = match found {
             Some(found) => {
@@ -354,7 +373,10 @@ impl StoreModel {
                 if *revision != found.revision || value.as_ref() != Some(&found.value) {
                     return None;
                 }
-                (from.max(*revision), versions.get(place + 1).map_or(u64::MAX, |(revision, _)| *revision))
+                (
+                    from.max(*revision),
+                    versions.get(place + 1).map_or(u64::MAX, |(revision, _)| *revision),
+                )
             }
             None => {
                 let next = versions.partition_point(|(revision, _)| *revision <= from);
@@ -390,7 +412,9 @@ impl Decided {
     /// Returns whether the write has set its first value.
     fn has_set_its_value(&self, sent: &Sent) -> bool {
         match self {
-            Decided::Command(outcome) => matches!(outcome, Outcome::Set { .. } | Outcome::Swapped { .. }),
+            Decided::Command(outcome) => {
+                matches!(outcome, Outcome::Set { .. } | Outcome::Swapped { .. })
+            }
             Decided::Batch(results) => batch::has_set_its_value(sent, results),
         }
     }
@@ -464,7 +488,10 @@ mod tests {
         store.apply(&open("n2", 1, 1));
         assert_eq!(store.sessions.len(), 1, "neither is in a seat");
         store.apply(&open("n1", 1, 1));
-        assert!(write(&mut store, 1, 1, set("k", "a")).is_some(), "asked for again, it is the same");
+        assert!(
+            write(&mut store, 1, 1, set("k", "a")).is_some(),
+            "asked for again, it is the same"
+        );
         store.apply(&open("n1", 1, 2));
         assert_eq!(write(&mut store, 2, 1, set("k", "b")), None, "the session has ended");
     }
@@ -476,7 +503,9 @@ mod tests {
         write(&mut store, 2, 1, Command::Delete { key: bytes("k") });
         write(&mut store, 3, 1, set("k", "b"));
         let found = |revision, value| Some(Versioned { value: bytes(value), revision });
-        let at = |found: Option<Versioned>, from, to| store.found_at(&bytes("k"), found.as_ref(), from, to);
+        let at = |found: Option<Versioned>, from, to| {
+            store.found_at(&bytes("k"), found.as_ref(), from, to)
+        };
         assert_eq!(at(None, 0, 9), Some(0));
         assert_eq!(at(found(3, "a"), 0, 9), Some(3));
         assert_eq!(at(found(3, "a"), 4, 9), None, "it was deleted by then");

@@ -1,12 +1,13 @@
-//! Real engines in a simple test network: correct behaviour violates no rule, and falsified behaviour is
-//! found.
+//! Real engines in a simple test network: correct behaviour violates no rule, and falsified
+//! behaviour is found.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Command, Config, Effect, Event, Expect, Index, Input, Instant, Outcome, Read, Seed, Term,
+    Answer, Command, Config, Effect, Event, Expect, Index, Input, Instant, Outcome, Read, Seed,
+    Term,
 };
 use diskeyval_proto::inspect::{Ear, Vitals, Word, forge};
 use diskeyval_proto::testkit;
@@ -145,7 +146,8 @@ impl World {
         let Some(engine) = self.engine(at) else { return };
         let vitals = engine.vitals();
         let (records, recorded) = (engine.journal().0.to_vec(), engine.journal().1);
-        let mut shown = Shown { vitals, records, recorded, words: vec![], answers: vec![], events: vec![] };
+        let mut shown =
+            Shown { vitals, records, recorded, words: vec![], answers: vec![], events: vec![] };
         self.see_what_is_durable(at);
         for effect in effects {
             self.perform(at, effect, &mut shown);
@@ -297,18 +299,25 @@ fn bootstrap_writes_and_reads_violate_nothing() {
     world.advance(1_000);
     world.finish();
     assert_eq!(world.found, None);
-    let Comparisons { hashes, elections, commits, promises, beliefs, writes, reads, events, .. } =
-        world.invariants.comparisons();
-    assert!([hashes, elections, commits, promises, beliefs, writes, reads, events].iter().all(|n| *n > 0));
+    let Comparisons {
+        hashes, elections, commits, promises, beliefs, writes, reads, events, ..
+    } = world.invariants.comparisons();
+    assert!(
+        [hashes, elections, commits, promises, beliefs, writes, reads, events]
+            .iter()
+            .all(|n| *n > 0)
+    );
     assert!(world.invariants.committed() > 180);
 }
 
-/// Runs with crashes at every moment, lost unsynced records, restarts, slow disks and broken connections.
+/// Runs with crashes at every moment, lost unsynced records, restarts, slow disks and broken
+/// connections.
 fn disturbed(nodes: usize, seed: u64, rounds: u64) -> World {
     let mut world = World::founded(nodes, seed);
     let mut chance = seed;
     for round in 0..rounds {
-        chance = chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        chance =
+            chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         let draw = |bits: u32, below: u64| (chance >> bits) % below;
         let node = usize::try_from(draw(20, nodes as u64)).expect("small");
         for at in 0..nodes {
@@ -381,8 +390,8 @@ fn a_wiped_node_violates_nothing_and_does_not_count_before_it_is_admitted() {
     assert_eq!(world.found, None);
 }
 
-/// Returns the rule that is violated when the checkers are shown a falsified turn, of the leader or of a
-/// follower.
+/// Returns the rule that is violated when the checkers are shown a falsified turn, of the leader or
+/// of a follower.
 fn falsified(of_leader: bool, falsify: impl FnOnce(&mut Shown)) -> &'static str {
     let mut world = World::founded(3, 3);
     let at = if of_leader { world.leader() } else { (world.leader() + 1) % 3 };
@@ -408,9 +417,18 @@ fn falsified_behaviour_is_found() {
     assert_eq!(falsified(true, |_| {}), "none");
     assert_eq!(falsified(false, |_| {}), "none");
     assert_eq!(falsified(false, |shown| shown.vitals.role = RaftRole::Leader), "S1");
-    assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), false))))), "S2");
-    assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), true))))), "none");
-    assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::heartbeat(Term(1), 1))))), "S1");
+    assert_eq!(
+        falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), false))))),
+        "S2"
+    );
+    assert_eq!(
+        falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), true))))),
+        "none"
+    );
+    assert_eq!(
+        falsified(false, |shown| shown.words.push((0, word(forge::heartbeat(Term(1), 1))))),
+        "S1"
+    );
     let claim = |term, matched| word(forge::appended(Term(term), Index(matched)));
     assert_eq!(falsified(false, |shown| shown.words.push((0, claim(1, 99)))), "S10");
     assert_eq!(falsified(false, |shown| shown.words.push((0, claim(9, 1)))), "S4");
@@ -422,7 +440,10 @@ fn falsified_behaviour_is_found() {
         shown.answers.push((Ticket(1), Answer::Written(Ok(Outcome::Set { revision: 99 }))));
     };
     assert_eq!(falsified(true, early), "E3");
-    assert_eq!(falsified(true, |shown| shown.answers.push((Ticket(9), Answer::Read(Ok(None))))), "V2");
+    assert_eq!(
+        falsified(true, |shown| shown.answers.push((Ticket(9), Answer::Read(Ok(None))))),
+        "V2"
+    );
 }
 
 #[test]
@@ -466,6 +487,9 @@ fn e4_all_members_have_all_entries_in_the_end() {
 #[test]
 fn rule_names_are_unique() {
     for (place, (rule, what)) in RULES.iter().enumerate() {
-        assert!(!what.is_empty() && !RULES[..place].iter().any(|(other, _)| other == rule), "{rule}");
+        assert!(
+            !what.is_empty() && !RULES[..place].iter().any(|(other, _)| other == rule),
+            "{rule}"
+        );
     }
 }

@@ -1,8 +1,8 @@
 //! Every log that any node ever had, as one tree.
 //!
-//! The parent of an entry is the entry before it in the log. So a place in the tree is an entry *and*
-//! everything before it, payloads included: two logs are equal up to an index if they are at the same place
-//! there, and a whole log is identified by the place of its last entry.
+//! The parent of an entry is the entry before it in the log. So a place in the tree is an entry
+//! *and* everything before it, payloads included: two logs are equal up to an index if they are at
+//! the same place there, and a whole log is identified by the place of its last entry.
 
 use bytes::Bytes;
 use diskeyval_proto::inspect::What;
@@ -111,8 +111,8 @@ impl Tree {
         place
     }
 
-    /// Chooses the length of a jump, so that every earlier entry can be reached in a logarithmic number of
-    /// steps (Myers, 1983).
+    /// Chooses the length of a jump, so that every earlier entry can be reached in a logarithmic
+    /// number of steps (Myers, 1983).
     fn jump_after(&self, parent: Place) -> Place {
         let once = self.entry(parent).jump;
         let twice = self.entry(once).jump;
@@ -120,7 +120,8 @@ impl Tree {
         if from - middle == middle - to { twice } else { parent }
     }
 
-    /// Returns the entry at an index of the log that ends with `last`; `None` if that log has no such entry.
+    /// Returns the entry at an index of the log that ends with `last`; `None` if that log has no
+    /// such entry.
     pub(crate) fn at(&self, last: Place, index: u64) -> Option<Place> {
         if index > self.index(last) {
             return None;
@@ -133,7 +134,8 @@ impl Tree {
         (self.index(place) == index).then_some(place)
     }
 
-    /// Returns whether the log that ends with `last` contains this entry, with everything before it.
+    /// Returns whether the log that ends with `last` contains this entry, with everything before
+    /// it.
     pub(crate) fn holds(&self, last: Place, entry: Place) -> bool {
         self.at(last, self.index(entry)) == Some(entry)
     }

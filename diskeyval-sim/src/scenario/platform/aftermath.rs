@@ -1,4 +1,5 @@
-//! A6 after a disaster: nobody bootstraps a cluster beside a replica with data, and `recover` keeps all that this replica has applied.
+//! A6 after a disaster: nobody bootstraps a cluster beside a replica with data, and `recover` keeps
+//! all that this replica has applied.
 
 use diskeyval_core::{Answer, Request};
 
@@ -20,21 +21,28 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let blank = platform.add(platform.world.fleet.voters);
     platform.outlast()?;
     let Some(status) = platform.engine(holder).map(|engine| engine.status()) else { return Ok(()) };
-    let mut clusters = blank.iter().filter_map(|replica| platform.engine(*replica)?.status().cluster_id);
+    let mut clusters =
+        blank.iter().filter_map(|replica| platform.engine(*replica)?.status().cluster_id);
     if clusters.any(|cluster| Some(cluster) != status.cluster_id) {
-        return Err(Violation::new("A6", "a cluster is bootstrapped beside a replica with data").into());
+        return Err(
+            Violation::new("A6", "a cluster is bootstrapped beside a replica with data").into()
+        );
     }
     // The history of a program ends with its cluster.
     if platform.world.variants.is_of_user() || status.leader.is_some() {
         return Ok(());
     }
     let ticket = platform.world.ask(platform.world.node_of(holder), Request::Recover, SECOND * 5);
-    platform.world.run(platform.world.now + SECOND * 6, |world| world.own_answer(ticket).is_some())?;
+    platform
+        .world
+        .run(platform.world.now + SECOND * 6, |world| world.own_answer(ticket).is_some())?;
     match platform.world.own_answer(ticket) {
         Some(Answer::Recovered(Ok(report))) if report.kept >= status.last_applied => {}
         other => {
-            let what =
-                format!("a replica has applied {}, and `recover` answers {other:?}", status.last_applied);
+            let what = format!(
+                "a replica has applied {}, and `recover` answers {other:?}",
+                status.last_applied
+            );
             return Err(Violation::new("A6", what).into());
         }
     }

@@ -1,4 +1,5 @@
-//! A4: the machine of a voter is cloned, and the name does not list the clone. No member ever links to it.
+//! A4: the machine of a voter is cloned, and the name does not list the clone. No member ever links
+//! to it.
 
 use core::time::Duration;
 
@@ -10,7 +11,9 @@ use crate::trace::observe::Violation;
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.await_spread()?;
     let voters = platform.shuffled(platform.in_role(MemberRole::Voter));
-    let &[original, other, ..] = &voters[..] else { return Err(platform.stuck("the leader stays")) };
+    let &[original, other, ..] = &voters[..] else {
+        return Err(platform.stuck("the leader stays"));
+    };
     let (production, clone) = (platform.world.running(0), platform.world.copy_replica(original));
     production.iter().for_each(|replica| platform.restrict(*replica, Some(production.clone())));
     // Its own name lists only itself, lists production, or fails.
@@ -45,9 +48,11 @@ impl Platform<'_, '_> {
         while self.world.now < end {
             self.run_for(MS * 50)?;
             if self.engine(clone).is_some_and(|engine| engine.metrics().links_up > 0) {
-                return Err(
-                    Violation::new("A4", "a member links to a clone that its name does not list").into()
-                );
+                return Err(Violation::new(
+                    "A4",
+                    "a member links to a clone that its name does not list",
+                )
+                .into());
             }
         }
         Ok(())

@@ -31,15 +31,18 @@ impl Platform<'_, '_> {
             })
         };
         if !self.world.has_had_faults() && ended.iter().any(is_voter) {
-            return Err(
-                Violation::new("A2", "a voter has stopped without a successor, although one runs").into()
-            );
+            return Err(Violation::new(
+                "A2",
+                "a voter has stopped without a successor, although one runs",
+            )
+            .into());
         }
         Ok(())
     }
 }
 
-/// Machines are drained: two voters or all replicas end, and new ones with empty volumes start some seconds later.
+/// Machines are drained: two voters or all replicas end, and new ones with empty volumes start some
+/// seconds later.
 pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
     let all = platform.found(platform.replicas(VOTERS))?;
     if !platform.world.stops_for_good() && platform.choices.chance(1, 4) {
@@ -66,15 +69,17 @@ pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// A voter ends just after a listed replica has started. The leader has not probed that yet, and must do so first.
+/// A voter ends just after a listed replica has started. The leader has not probed that yet, and
+/// must do so first.
 fn successor_starts_just_in_time(platform: &mut Platform<'_, '_>) -> Checked {
     let (voters, new) = (platform.shuffled(platform.in_role(MemberRole::Voter)), platform.create());
     let &[voter, ..] = &voters[..] else { return Err(platform.stuck("the leader stays")) };
     platform.run_for(SECOND * 2)?;
     platform.pause(SECOND)?;
     platform.world.start_replica(new);
-    let is_open =
-        |platform: &mut Platform<'_, '_>| Ok(platform.engine(new).is_some_and(|it| it.found().is_some()));
+    let is_open = |platform: &mut Platform<'_, '_>| {
+        Ok(platform.engine(new).is_some_and(|it| it.found().is_some()))
+    };
     platform.wait(SECOND, MS, "a replica opens its directory", is_open)?;
     platform.end_all(&[voter], &Request::Stop)?;
     platform.world.delete_replica(voter);
@@ -99,7 +104,8 @@ fn below_the_voters(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.cue_steps();
     platform.end_all(&ending, &Request::Stop)?;
     platform.delete_all(&ending);
-    // A fault can keep the leader from removing a voter in time. That one stays a silent voter until it has a successor.
+    // A fault can keep the leader from removing a voter in time. That one stays a silent voter
+    // until it has a successor.
     platform.wait(SECOND * 15, MS * 50, "the voters that have left are removed", |platform| {
         Ok(platform.world.has_had_faults() || platform.mended_members(0).is_some())
     })?;
@@ -121,27 +127,34 @@ fn with_a_hiccup(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// 3 to 5 to 0 to 3, with volumes that stay. The former voters serve again. Other replicas name the hosts that have to start.
+/// 3 to 5 to 0 to 3, with volumes that stay. The former voters serve again. Other replicas name the
+/// hosts that have to start.
 fn through_zero(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(VOTERS)?;
     platform.add(platform.replicas(VOTERS + 2) - VOTERS);
     platform.mend(0)?;
     platform.await_spread()?;
-    let (voters, all) = (platform.in_role(MemberRole::Voter), platform.shuffled(platform.world.running(0)));
+    let (voters, all) =
+        (platform.in_role(MemberRole::Voter), platform.shuffled(platform.world.running(0)));
     let within = *platform.choices.pick(&[Duration::ZERO, MS * 100, SECOND]);
     platform.stop_within(&all, within)?;
     platform.await_exits(&all)?;
     platform.set_listed(&all, false);
     if platform.choices.chance(1, 3) {
-        let (_, others): (Vec<usize>, _) = all.iter().partition(|replica| voters[1..].contains(replica));
+        let (_, others): (Vec<usize>, _) =
+            all.iter().partition(|replica| voters[1..].contains(replica));
         platform.set_listed(&others, true);
         platform.start_all(&others);
         platform.outlast()?;
         let health = |node: Handle| async move { simulation::health(&node).await };
         let said = platform.world.probe(&[platform.world.node_of(voters[0])], HANDOVER, health)?;
         let said = said.into_iter().flatten().collect::<String>();
-        if !voters[1..].iter().all(|voter| said.contains(&format!("{}:", platform.world.host_of(*voter)))) {
-            let what = format!("a voter without a majority does not name the hosts to start: {said:?}");
+        if !voters[1..]
+            .iter()
+            .all(|voter| said.contains(&format!("{}:", platform.world.host_of(*voter))))
+        {
+            let what =
+                format!("a voter without a majority does not name the hosts to start: {said:?}");
             return Err(Violation::new("A3", what).into());
         }
     }

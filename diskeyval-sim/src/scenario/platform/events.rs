@@ -1,4 +1,5 @@
-//! Plays [`Events`]: any replicas end, and successors come early, late or never. The cluster has to survive (A6).
+//! Plays [`Events`]: any replicas end, and successors come early, late or never. The cluster has to
+//! survive (A6).
 
 use core::time::Duration;
 
@@ -33,7 +34,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         }
         Start::After(_) => {}
     }
-    let (voters, learners) = (platform.in_role(MemberRole::Voter), platform.in_role(MemberRole::Learner));
+    let (voters, learners) =
+        (platform.in_role(MemberRole::Voter), platform.in_role(MemberRole::Learner));
     if events.survivors.1 == Survivors::Outermost {
         all.small_sort_by_key(|replica| (voters.contains(replica), learners.contains(replica)));
     }
@@ -42,13 +44,16 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.signal(&ending, events)?;
 
     let (began, mut kill) = (platform.world.now, events.kill);
-    while successors.len() < count || ending.iter().any(|replica| platform.engine(*replica).is_some()) {
+    while successors.len() < count
+        || ending.iter().any(|replica| platform.engine(*replica).is_some())
+    {
         let waited = platform.world.now.since(began);
         if matches!(start, Start::After(delay) if waited >= delay) && successors.is_empty() {
             successors = platform.add_successors(events);
         }
         if kill.take_if(|at| waited >= *at).is_some() {
-            let running = ending.iter().copied().filter(|replica| platform.engine(*replica).is_some());
+            let running =
+                ending.iter().copied().filter(|replica| platform.engine(*replica).is_some());
             let victim = running.max_by_key(|replica| voters.contains(replica));
             victim.into_iter().for_each(|victim| platform.world.kill_replica(victim));
         }
@@ -60,7 +65,9 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         platform.run_for(MS * 100)?;
     }
     platform.world.fleet.grace = None;
-    successors.iter().for_each(|replica| platform.world.move_back(platform.world.node_of(*replica)));
+    successors
+        .iter()
+        .for_each(|replica| platform.world.move_back(platform.world.node_of(*replica)));
     platform.set_listed(&successors, true);
     ending.iter().for_each(|replica| platform.clear_away(*replica));
 
@@ -89,15 +96,17 @@ impl Platform<'_, '_> {
         replicas
     }
 
-    /// Takes the option `bootstrap` from replicas if a fault could cut them off from all data while the name omits it. They could not
-    /// tell that from a first start, so only the default, which waits for `init`, prevents a second cluster.
+    /// Takes the option `bootstrap` from replicas if a fault could cut them off from all data while
+    /// the name omits it. They could not tell that from a first start, so only the default, which
+    /// waits for `init`, prevents a second cluster.
     fn use_default_if_data_can_hide(&mut self, replicas: &[usize], events: Events) {
         if events.hidden == Hidden::Ending && self.world.plans_faults() {
             replicas.iter().for_each(|replica| self.world.remove_bootstrap(*replica));
         }
     }
 
-    /// Bootstraps the cluster, changes its options, and fills it. Returns the replicas in any order.
+    /// Bootstraps the cluster, changes its options, and fills it. Returns the replicas in any
+    /// order.
     fn prepare(
         &mut self,
         Events { voters: [first, second], lasting, copy, .. }: Events,
@@ -144,7 +153,8 @@ impl Platform<'_, '_> {
         self.stop_within(ending, events.within)
     }
 
-    /// Deletes a replica that has exited, unless its directory lasts. The name lists such a replica, which keeps others from bootstrapping.
+    /// Deletes a replica that has exited, unless its directory lasts. The name lists such a
+    /// replica, which keeps others from bootstrapping.
     fn clear_away(&mut self, replica: usize) {
         match self.world.is_temporary(replica) {
             true => self.world.delete_replica(replica),
@@ -152,9 +162,11 @@ impl Platform<'_, '_> {
         }
     }
 
-    /// Returns whether the plan has left enough replicas and time, so that no directory of an ended replica is needed.
+    /// Returns whether the plan has left enough replicas and time, so that no directory of an ended
+    /// replica is needed.
     fn has_handed_over(&self, events: Events) -> bool {
-        let is_plain = events.kill.is_none() && !events.grace.is_zero() && !self.world.plans_faults();
+        let is_plain =
+            events.kill.is_none() && !events.grace.is_zero() && !self.world.plans_faults();
         is_plain && events.survivors.0 >= events.voters[1]
     }
 }

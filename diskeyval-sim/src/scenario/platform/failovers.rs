@@ -1,5 +1,6 @@
-//! Nodes stand still, and later one is lost. Patience may only delay the verdict on a silent node (V1), and no caller that can go
-//! elsewhere (C7). It slows no time to live (T2), and a sole voter has no use for it (V6).
+//! Nodes stand still, and later one is lost. Patience may only delay the verdict on a silent node
+//! (V1), and no caller that can go elsewhere (C7). It slows no time to live (T2), and a sole voter
+//! has no use for it (V6).
 
 use core::time::Duration;
 
@@ -60,7 +61,8 @@ pub(super) fn failover(platform: &mut Platform<'_, '_>) -> Checked {
     platform.run_for(pause)?;
     // A loss must teach no patience for the next one.
     for _ in 0..platform.count(1, 2) {
-        let longest = *platform.choices.pick(&[SECOND * 10, SECOND * 10, SECOND * 10, SECOND * 120]);
+        let longest =
+            *platform.choices.pick(&[SECOND * 10, SECOND * 10, SECOND * 10, SECOND * 120]);
         platform.pause(longest)?;
         platform.mend(0)?;
         platform.lose_one(&all)?;
@@ -72,15 +74,23 @@ pub(super) fn failover(platform: &mut Platform<'_, '_>) -> Checked {
 pub(super) fn sole_voter(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(1))?;
     let voter = platform.leader(0).ok_or_else(|| platform.stuck("the leader stays"))?;
-    let (node, hangs) = (platform.world.node_of(voter), platform.choices.span((MS * 400, SECOND * 20)));
+    let (node, hangs) =
+        (platform.world.node_of(voter), platform.choices.span((MS * 400, SECOND * 20)));
     platform.world.stall_disk(node, hangs);
     let end = platform.world.now + hangs;
     while platform.world.now < end {
-        let read =
-            platform.world.ask(node, Request::Get { key: KEY.into(), read: Read::Linearizable }, BUDGET);
+        let read = platform.world.ask(
+            node,
+            Request::Get { key: KEY.into(), read: Read::Linearizable },
+            BUDGET,
+        );
         platform.run_for(SECOND / 2)?;
         if !matches!(platform.world.own_answer(read), Some(Answer::Read(Ok(_)))) {
-            return Err(Violation::new("V6", "the sole voter answers no read while its disk hangs").into());
+            return Err(Violation::new(
+                "V6",
+                "the sole voter answers no read while its disk hangs",
+            )
+            .into());
         }
     }
     platform.mend(0)
@@ -100,7 +110,8 @@ impl Platform<'_, '_> {
         }
         let others: Vec<usize> =
             self.shuffled(all.to_vec()).into_iter().filter(|one| *one != victim).collect();
-        let crowded = if matches!(loss, Loss::Cut | Loss::Disk { .. }) || self.choices.chance(1, 2) {
+        let crowded = if matches!(loss, Loss::Cut | Loss::Disk { .. }) || self.choices.chance(1, 2)
+        {
             victim
         } else {
             others[1]
@@ -114,7 +125,8 @@ impl Platform<'_, '_> {
             self.run_for(delay)?;
         }
 
-        let (back_at, is_calm, term) = (self.world.now + AWAY, self.world.is_calm(), self.highest_term());
+        let (back_at, is_calm, term) =
+            (self.world.now + AWAY, self.world.is_calm(), self.highest_term());
         match loss {
             Loss::Crash => self.world.kill_replica(victim),
             Loss::Silence => self.world.power_off(victim),
@@ -127,28 +139,40 @@ impl Platform<'_, '_> {
             Loss::Disk { is_busy: true } => {
                 self.world.begin_load(self.world.node_of(others[0]), SECOND, BUSY)
             }
-            Loss::Disk { is_busy: false } if victim != leader => self.expect_calls_at(victim, term)?,
+            Loss::Disk { is_busy: false } if victim != leader => {
+                self.expect_calls_at(victim, term)?
+            }
             _ => {}
         }
         if loss == Loss::Stop {
             self.await_exits(&[victim])?;
         }
-        let is_silent = victim == leader && matches!(loss, Loss::Silence | Loss::Cut | Loss::Disk { .. });
+        let is_silent =
+            victim == leader && matches!(loss, Loss::Silence | Loss::Cut | Loss::Disk { .. });
         self.expect_write(others[0], is_calm, is_silent, term)?;
         self.run_for(back_at.max(self.world.now).since(self.world.now))?;
         self.world.start_replica(victim);
         self.run_for(SECOND * 4)
     }
 
-    /// C7 for the program of a follower whose disk hangs: it is served from memory while the term lasts.
+    /// C7 for the program of a follower whose disk hangs: it is served from memory while the term
+    /// lasts.
     fn expect_calls_at(&mut self, follower: usize, term: u64) -> Checked {
         let node = self.world.node_of(follower);
         self.run_for(SECOND)?;
         let write = self.world.write_value(node, 0, 0);
-        let read = self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Linearizable }, BUDGET);
+        let read = self.world.ask(
+            node,
+            Request::Get { key: KEY.into(), read: Read::Linearizable },
+            BUDGET,
+        );
         self.run_for(BUDGET)?;
-        let is_served =
-            |call| matches!(self.world.own_answer(call), Some(Answer::Written(Ok(_)) | Answer::Read(Ok(_))));
+        let is_served = |call| {
+            matches!(
+                self.world.own_answer(call),
+                Some(Answer::Written(Ok(_)) | Answer::Read(Ok(_)))
+            )
+        };
         if is_served(write) && is_served(read) || self.highest_term() > term {
             return Ok(());
         }
@@ -168,8 +192,10 @@ impl Platform<'_, '_> {
         self.freeze(member, MS * 700);
         self.run_for(SECOND * 2)?;
         let (member, observer) = (self.world.node_of(member), self.world.node_of(observer));
-        self.world
-            .block_for(|from, to| [from, to].contains(&member) && ![from, to].contains(&observer), AWAY);
+        self.world.block_for(
+            |from, to| [from, to].contains(&member) && ![from, to].contains(&observer),
+            AWAY,
+        );
         let write = self.world.write_value(observer, 0, 0);
         self.run_for(AWAY)?;
         if !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
@@ -189,12 +215,21 @@ impl Platform<'_, '_> {
         nodes.filter(|node| node.term.0 == term && node.role == RaftRole::Candidate).count() > 1
     }
 
-    /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait for a silent leader is patient.
-    fn expect_write(&mut self, writer: usize, is_calm: bool, is_silent: bool, term: u64) -> Checked {
+    /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait
+    /// for a silent leader is patient.
+    fn expect_write(
+        &mut self,
+        writer: usize,
+        is_calm: bool,
+        is_silent: bool,
+        term: u64,
+    ) -> Checked {
         let setting = &self.world.setting;
-        let (timeout, trips) = (setting.election_timeout, (setting.delay.1 + setting.disk.1) * 2 * 10);
+        let (timeout, trips) =
+            (setting.election_timeout, (setting.delay.1 + setting.disk.1) * 2 * 10);
         let command = Command::Set { key: "after".into(), value: self.world.new_value(0) };
-        let write = self.world.ask(self.world.node_of(writer), Request::Write(command), SECOND * 60);
+        let write =
+            self.world.ask(self.world.node_of(writer), Request::Write(command), SECOND * 60);
         let (began, mut split_votes) = (self.world.now, 0);
         while !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
             let earlier_terms = self.highest_term().saturating_sub(term + 1);
@@ -211,7 +246,8 @@ impl Platform<'_, '_> {
             // Beside lease reads, a clock may be a twentieth slow.
             let limit = waits * 21 / 20 + trips;
             if self.world.now.since(began) > limit {
-                let what = format!("no write is acknowledged within {limit:?} after the loss of one node");
+                let what =
+                    format!("no write is acknowledged within {limit:?} after the loss of one node");
                 return Err(Violation::new("V1", what).into());
             }
             self.run_for(MS * 5)?;
@@ -219,8 +255,8 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// T2: while one leader serves, a key outlives its time to live by at most 2 s and two stalls. C7: the stalls send no client
-    /// away.
+    /// T2: while one leader serves, a key outlives its time to live by at most 2 s and two stalls.
+    /// C7: the stalls send no client away.
     fn expire_between_stalls(&mut self, all: &[usize]) -> Checked {
         let stall = self.choices.span((MS * 200, MS * 900));
         let stand_still = |platform: &mut Self| {
@@ -233,14 +269,16 @@ impl Platform<'_, '_> {
         let connections = self.world.connections_of_crowd();
         stand_still(self)?;
         let (node, term) = (self.world.node_of(all[0]), self.highest_term());
-        let set = self.world.ask(node, Request::Batch(Op::set(KEY, "1").expires(TTL).into()), BUDGET);
+        let set =
+            self.world.ask(node, Request::Batch(Op::set(KEY, "1").expires(TTL).into()), BUDGET);
         self.run_for(SLICE)?;
         let is_set = matches!(self.world.own_answer(set), Some(Answer::Batched(Ok(_))));
         let (began, limit) = (self.world.now, TTL + SECOND * 2 + stall * 2);
         while is_set && self.highest_term() == term && self.has_key(node)? {
             if self.world.now.since(began) > limit {
                 let what = format!(
-                    "a key of {TTL:?} lives for more than {limit:?} under one leader, with stalls of {stall:?}"
+                    "a key of {TTL:?} lives for more than {limit:?} under one leader, with stalls \
+                     of {stall:?}"
                 );
                 return Err(Violation::new("T2", what).into());
             }
@@ -257,7 +295,8 @@ impl Platform<'_, '_> {
     }
 
     fn has_key(&mut self, node: usize) -> Checked<bool> {
-        let read = self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Local }, BUDGET);
+        let read =
+            self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Local }, BUDGET);
         self.run_for(MS)?;
         Ok(!matches!(self.world.own_answer(read), Some(Answer::Read(Ok(None)))))
     }

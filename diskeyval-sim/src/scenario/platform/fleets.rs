@@ -30,13 +30,16 @@ impl Platform<'_, '_> {
     pub(super) fn roll_out(&mut self, mut old: Vec<usize>, rollout: Rollout) -> Checked {
         let Rollout { surge, unavailable, is_killed } = rollout;
         let count = self.world.running(0).len();
-        self.world.say(&[], || format!("a rollout begins: maxSurge {surge}, maxUnavailable {unavailable}"));
+        self.world.say(&[], || {
+            format!("a rollout begins: maxSurge {surge}, maxUnavailable {unavailable}")
+        });
         if !is_killed {
             self.expect_no_pause();
         }
         self.world.cue_steps();
         let steps = u32::try_from(old.len().max(5) + 1).expect("few");
-        let limit = (self.discovery.patience() + self.world.fleet.dns.longest_lag() + SECOND * 6) * steps;
+        let limit =
+            (self.discovery.patience() + self.world.fleet.dns.longest_lag() + SECOND * 6) * steps;
         self.wait(limit, Duration::ZERO, "the rollout goes on", |platform| {
             let running = platform.world.running(0);
             if running.len() < count + surge && running.len() - old.len() < count {
@@ -57,11 +60,13 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// Runs while nothing happens. Each replica may open one connection a second, at the default times (A8).
+    /// Runs while nothing happens. Each replica may open one connection a second, at the default
+    /// times (A8).
     pub(super) fn stay_idle(&mut self, span: Duration) -> Checked {
         let before = *self.world.fleet.dials;
         self.run_for(span)?;
-        let (dials, replicas) = (*self.world.fleet.dials - before, self.world.running(0).len() as u64);
+        let (dials, replicas) =
+            (*self.world.fleet.dials - before, self.world.running(0).len() as u64);
         if dials > replicas * ((span * self.discovery.haste).as_secs() + 1) {
             let what = format!("{replicas} idle replicas open {dials} connections within {span:?}");
             return Err(Violation::new("A8", what).into());
@@ -70,12 +75,14 @@ impl Platform<'_, '_> {
     }
 }
 
-/// More replicas run than can be members. They are rolled out in order or by kills, replaced by as many at once, or scaled to three.
+/// More replicas run than can be members. They are rolled out in order or by kills, replaced by as
+/// many at once, or scaled to three.
 pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
     let count = platform.replicas(MAX_MEMBERS + 1);
     let kind = platform.choices.below(6);
     // Blue and green are half of the replicas each.
-    let (first, all) = (platform.count(VOTERS, count), if kind == 0 { count.div_ceil(2) } else { count });
+    let (first, all) =
+        (platform.count(VOTERS, count), if kind == 0 { count.div_ceil(2) } else { count });
     platform.found(first.min(all))?;
     platform.add(all.saturating_sub(first));
     platform.mend(0)?;
@@ -106,7 +113,8 @@ pub(super) fn large_fleet(platform: &mut Platform<'_, '_>) -> Checked {
     platform.roll_out(old, Rollout { surge, unavailable, is_killed })
 }
 
-/// Replicas find all places taken, and serve through the members. Then learners are lost, and they inherit their places.
+/// Replicas find all places taken, and serve through the members. Then learners are lost, and they
+/// inherit their places.
 pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     let first = platform.found(MAX_MEMBERS)?;
     platform.add(platform.replicas(MAX_MEMBERS + 1) - MAX_MEMBERS);
@@ -119,7 +127,8 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     platform.expect_no_pause();
     platform.world.cue_steps();
     platform.pause(SECOND * 2)?;
-    let nodes: Vec<usize> = observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
+    let nodes: Vec<usize> =
+        observers.iter().map(|observer| platform.world.node_of(*observer)).collect();
     let ask_all = |platform: &mut Platform<'_, '_>, request: Request| -> Vec<Ticket> {
         nodes.iter().map(|node| platform.world.ask(*node, request.clone(), SECOND * 2)).collect()
     };
@@ -138,7 +147,10 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     platform.run_for(lasting)?;
     for (node, ticket) in nodes.iter().zip(leases) {
         let is_kept = matches!(platform.world.own_answer(ticket), Some(Answer::Leased(Ok(_))))
-            && platform.world.engine(*node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
+            && platform
+                .world
+                .engine(*node)
+                .is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
         if !is_kept && !platform.world.has_had_faults() {
             let what = format!("{} does not keep a lease while learners end", name(*node));
             return Err(Violation::new("A9", what).into());
@@ -148,9 +160,11 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// A learner ends, and the observer that gets its place dies before it has joined. Another one need not wait until that is silent.
+/// A learner ends, and the observer that gets its place dies before it has joined. Another one need
+/// not wait until that is silent.
 fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
-    let learner = platform.in_role(MemberRole::Learner).into_iter().find(|learner| first.contains(learner));
+    let learner =
+        platform.in_role(MemberRole::Learner).into_iter().find(|learner| first.contains(learner));
     let Some(learner) = learner.filter(|_| platform.discovery.zones == 0) else { return Ok(()) };
     platform.world.stop_replica(learner, Request::Stop);
     platform.world.delete_replica(learner);
@@ -161,7 +175,8 @@ fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
         let has_stored = |world: &World<'_>| {
             let is_durable = |engine: &&Engine| engine.journal().1 == engine.journal_durable();
             let members = world.engine(node).filter(is_durable).and_then(Engine::members);
-            members.is_some_and(|members| members.learners.iter().any(|(id, _)| *id == world.id(node)))
+            members
+                .is_some_and(|members| members.learners.iter().any(|(id, _)| *id == world.id(node)))
         };
         platform.world.run(platform.world.now + SECOND, has_stored)?;
         platform.world.kill_replica(heir);
@@ -173,12 +188,17 @@ fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
     let limit = platform.discovery.patience() * 3 / 4;
     platform.run_for(MS * 100)?;
     let is_mended = |platform: &mut Platform<'_, '_>| Ok(platform.mended_members(0).is_some());
-    platform.wait(limit, MS * 50, "a learner that has never joined gives its place up", is_mended)?;
+    platform.wait(
+        limit,
+        MS * 50,
+        "a learner that has never joined gives its place up",
+        is_mended,
+    )?;
     platform.mend(0)
 }
 
-/// The voters or all members of a fleet answer nothing for a long time, as under overload. The others try ever more rarely, and all serve
-/// again within a minute (A10).
+/// The voters or all members of a fleet answer nothing for a long time, as under overload. The
+/// others try ever more rarely, and all serve again within a minute (A10).
 pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
     let count = platform.replicas(MAX_MEMBERS + 1);
     platform.found(MAX_MEMBERS)?;
@@ -194,19 +214,25 @@ pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
     let before = *platform.world.fleet.dials;
     platform.run_for(counted)?;
     let dials = *platform.world.fleet.dials - before;
-    platform
-        .world
-        .say(&[], || format!("{count} replicas have opened {dials} connections within {counted:?}"));
+    platform.world.say(&[], || {
+        format!("{count} replicas have opened {dials} connections within {counted:?}")
+    });
     // Small fleets need not slow down, and members keep dialling each other.
     if dials > (count as u64 * 3 / 2 + 40) * (counted * platform.discovery.haste).as_secs() {
-        let what = format!("in a long outage, {count} replicas open {dials} connections within {counted:?}");
+        let what = format!(
+            "in a long outage, {count} replicas open {dials} connections within {counted:?}"
+        );
         return Err(Violation::new("A10", what).into());
     }
     platform.world.cue_steps();
     let all = platform.world.running(0);
-    platform.wait_by("A10", SECOND * 60, SECOND / 4, "all replicas serve after an outage", |platform| {
-        Ok(platform.count_ready(&all)? == all.len())
-    })?;
+    platform.wait_by(
+        "A10",
+        SECOND * 60,
+        SECOND / 4,
+        "all replicas serve after an outage",
+        |platform| Ok(platform.count_ready(&all)? == all.len()),
+    )?;
     platform.world.say(&[], || "all replicas serve again".into());
     Ok(())
 }
@@ -214,10 +240,12 @@ pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
 /// Replicas that speak the protocol of the release before bootstrap a cluster, and are rolled out.
 pub(super) fn upgrade(platform: &mut Platform<'_, '_>) -> Checked {
     let are_halves = platform.choices.chance(1, 3);
-    let count = if are_halves { 2 * VOTERS } else { platform.replicas(VOTERS).min(MAX_MEMBERS - 1) };
+    let count =
+        if are_halves { 2 * VOTERS } else { platform.replicas(VOTERS).min(MAX_MEMBERS - 1) };
     // Each half could found a cluster. Only the one with the lower ids sees the other.
-    let old: Vec<usize> =
-        (0..count).map(|nth| platform.world.create_replica(Environment::default(), nth < VOTERS)).collect();
+    let old: Vec<usize> = (0..count)
+        .map(|nth| platform.world.create_replica(Environment::default(), nth < VOTERS))
+        .collect();
     old.iter().for_each(|replica| platform.world.downgrade_replica(*replica));
     platform.start_all(&old);
     if are_halves {

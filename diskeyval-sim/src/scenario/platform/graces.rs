@@ -1,5 +1,6 @@
-//! Voters end with the times of [`Grace`], beside successors that are paused, late or dead, or all at once. The rules that always hold
-//! do the judging: no copy is lost early (A5), the cluster survives (A6), and remote clients are served meanwhile (C7).
+//! Voters end with the times of [`Grace`], beside successors that are paused, late or dead, or all
+//! at once. The rules that always hold do the judging: no copy is lost early (A5), the cluster
+//! survives (A6), and remote clients are served meanwhile (C7).
 
 use core::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::trace::observe::Time;
 /// The time that a successor needs to find its cluster, or to link again.
 const JOINING: Duration = Duration::from_secs(5);
 
-/// Temporary voters end. Unless all replicas do, the plan leaves one with the data, and the time that this needs.
+/// Temporary voters end. Unless all replicas do, the plan leaves one with the data, and the time
+/// that this needs.
 pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
     let grace = platform.world.variants.grace();
     let voters = platform.found(VOTERS)?;
@@ -39,7 +41,8 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
             let is_silent = platform.choices.chance(1, 2);
             platform.end_beside_a_dead_learner(&ending, is_silent)?;
             if !is_silent {
-                let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
+                let have_exited =
+                    |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
                 platform.wait(
                     grace.handover,
                     MS * 100,
@@ -55,9 +58,15 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
         platform.interrupt(last)?;
     }
     let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
-    platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
+    platform.wait(
+        grace.deadline() + grace.handover * 2,
+        MS * 100,
+        "the voters end",
+        have_exited,
+    )?;
     platform.world.fleet.grace = None;
-    // A shrunk plan can have lasting voters. They stop with their votes, so deleting them can lose the majority.
+    // A shrunk plan can have lasting voters. They stop with their votes, so deleting them can lose
+    // the majority.
     if !ending.iter().all(|replica| platform.world.is_temporary(*replica)) {
         return Err(Stop::Disaster);
     }
@@ -102,18 +111,21 @@ impl Platform<'_, '_> {
         Ok(self.in_role(MemberRole::Learner))
     }
 
-    /// All replicas end, and no kill hurries them. A learner may be dead already. The data is lost, but each has to stop in time (V2).
+    /// All replicas end, and no kill hurries them. A learner may be dead already. The data is lost,
+    /// but each has to stop in time (V2).
     fn scale_to_zero(&mut self, grace: Grace) -> Checked {
         let count = self.count(1, 2);
         let learners = self.add_learners(count)?;
         if let (Some(dead), true) = (learners.first(), self.choices.chance(1, 2)) {
             self.world.power_off(*dead);
         }
-        let (all, longest) = (self.shuffled(self.world.running(0)), grace.deadline() + grace.handover * 2);
+        let (all, longest) =
+            (self.shuffled(self.world.running(0)), grace.deadline() + grace.handover * 2);
         self.world.fleet.grace = Some(longest);
         self.stop_within(&all, SECOND)?;
-        self.world
-            .run(self.world.now + longest, |world| all.iter().all(|one| !world.is_up(world.node_of(*one))))?;
+        self.world.run(self.world.now + longest, |world| {
+            all.iter().all(|one| !world.is_up(world.node_of(*one)))
+        })?;
         Err(Stop::Disaster)
     }
 
@@ -131,7 +143,8 @@ impl Platform<'_, '_> {
         self.stop_within(ending, SECOND)
     }
 
-    /// A voter that stays is frozen, cut off or restarted, and returns in time for a removal before the shortest grace ends.
+    /// A voter that stays is frozen, cut off or restarted, and returns in time for a removal before
+    /// the shortest grace ends.
     fn interrupt(&mut self, voter: usize) -> Checked {
         let away = self.span(SECOND * 6);
         match self.choices.below(3) {
@@ -161,8 +174,8 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// The successors are frozen or cut off just before the signal, and return one after the other, before the deadline.
-    /// Returns when the last one does.
+    /// The successors are frozen or cut off just before the signal, and return one after the other,
+    /// before the deadline. Returns when the last one does.
     fn end_beside_paused_successors(&mut self, ending: &[usize], grace: Grace) -> Checked<Time> {
         let count = *self.choices.pick(&[1, ending.len(), ending.len(), VOTERS]);
         let successors = self.add_learners(count)?;

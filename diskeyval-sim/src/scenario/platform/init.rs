@@ -1,8 +1,11 @@
-//! Replicas without the option `bootstrap`: an operator starts their cluster, at first or after all volumes were lost.
+//! Replicas without the option `bootstrap`: an operator starts their cluster, at first or after all
+//! volumes were lost.
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Backup, BackupReader, Command, Error, Read, Refusal, Request, Ticket};
+use diskeyval_core::{
+    Answer, Backup, BackupReader, Command, Error, Read, Refusal, Request, Ticket,
+};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::schedule::steps::VOTERS;
@@ -28,7 +31,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.init(platform.world.node_of(replicas[0]), Request::Init, SECOND * 60);
     platform.mend(0)?;
     let saved = if has_backups { Some(save(platform, replicas[0])?) } else { None };
-    let nodes: Vec<usize> = replicas.iter().map(|replica| platform.world.node_of(*replica)).collect();
+    let nodes: Vec<usize> =
+        replicas.iter().map(|replica| platform.world.node_of(*replica)).collect();
     platform.world.lose_all_volumes(&nodes);
     platform.world.expect_new_cluster();
     platform.world.fleet.decisions.clear();
@@ -37,7 +41,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     start(platform, saved.as_ref())
 }
 
-/// Lets replicas that have just started wait: hardly, or for long, and perhaps after a call that has ended within their grace period.
+/// Lets replicas that have just started wait: hardly, or for long, and perhaps after a call that
+/// has ended within their grace period.
 fn wait_for_operator(platform: &mut Platform<'_, '_>) -> Checked {
     match platform.choices.below(3) {
         0 => platform.pause(SECOND),
@@ -52,7 +57,8 @@ fn wait_for_operator(platform: &mut Platform<'_, '_>) -> Checked {
     }
 }
 
-/// Makes up to three calls, and hits the bootstrapping node. The operator calls again only after a fault.
+/// Makes up to three calls, and hits the bootstrapping node. The operator calls again only after a
+/// fault.
 fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     let patience = platform.discovery.patience();
     let budget = patience * 3 + SECOND * 5;
@@ -68,7 +74,12 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     let mut calls = Vec::from_iter(call(platform));
     for _ in 0..platform.count(0, 2) {
         // The second call meets the probes of the first, or its bootstrap.
-        let apart = *platform.choices.pick(&[Duration::ZERO, Duration::ZERO, patience / 5, patience * 3 / 2]);
+        let apart = *platform.choices.pick(&[
+            Duration::ZERO,
+            Duration::ZERO,
+            patience / 5,
+            patience * 3 / 2,
+        ]);
         platform.pause(apart)?;
         platform.world.coverage.count("init: two at once");
         calls.extend(call(platform));
@@ -80,7 +91,9 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
             decisions.iter().find(|(_, what)| what.starts_with("bootstraps")).map(|(by, _)| *by)
         };
         let until = platform.world.now + MS * 250;
-        platform.world.run(until, |world| !is_spared && founder(&world.fleet.decisions).is_some())?;
+        platform
+            .world
+            .run(until, |world| !is_spared && founder(&world.fleet.decisions).is_some())?;
         if let Some(founder) = founder(&platform.world.fleet.decisions).filter(|_| !is_spared) {
             (is_spared, is_hit) = (true, true);
             hit(platform, founder)?;
@@ -115,33 +128,40 @@ fn hit(platform: &mut Platform<'_, '_>, founder: usize) -> Checked {
     Ok(())
 }
 
-/// Without faults, each `init` succeeds, a backup is restored or refused, and some call has started the cluster.
+/// Without faults, each `init` succeeds, a backup is restored or refused, and some call has started
+/// the cluster.
 fn check_answers(platform: &Platform<'_, '_>, calls: &[Ticket]) -> Checked {
     let has_started = |call: &Ticket| match platform.world.own_answer(*call) {
         Some(Answer::Initialized(Ok(is_new))) => Ok(*is_new),
         Some(Answer::Recovered(Ok(_))) => Ok(true),
         Some(Answer::Recovered(Err(Error::Refused(Refusal::NotInitialized { .. })))) => Ok(false),
-        other => {
-            Err(Violation::new("I3", format!("nothing is wrong, and `init` answers {:?}", other.map(tell))))
-        }
+        other => Err(Violation::new(
+            "I3",
+            format!("nothing is wrong, and `init` answers {:?}", other.map(tell)),
+        )),
     };
     let started = calls.iter().map(has_started).collect::<Result<Vec<bool>, Violation>>()?;
     match started.contains(&true) {
         true => Ok(()),
-        false => Err(Violation::new("I3", "no call reports the cluster that it has started").into()),
+        false => {
+            Err(Violation::new("I3", "no call reports the cluster that it has started").into())
+        }
     }
 }
 
 fn ask(platform: &mut Platform<'_, '_>, node: usize, request: Request) -> Checked<Option<Answer>> {
     let ticket = platform.world.ask(node, request, SECOND * 5);
-    platform.world.run(platform.world.now + SECOND * 6, |world| world.own_answer(ticket).is_some())?;
+    platform
+        .world
+        .run(platform.world.now + SECOND * 6, |world| world.own_answer(ticket).is_some())?;
     Ok(platform.world.own_answer(ticket).cloned())
 }
 
 fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     let node = platform.world.node_of(replica);
     ask(platform, node, Request::Write(Command::set(SAVED, "yes")))?;
-    let Some(Answer::Backup(Ok(stream))) = ask(platform, node, Request::Backup { read: Read::Linearizable })?
+    let Some(Answer::Backup(Ok(stream))) =
+        ask(platform, node, Request::Backup { read: Read::Linearizable })?
     else {
         return Err(platform.stuck("a backup is made"));
     };
@@ -153,12 +173,18 @@ fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     Ok(Saved { backup: Box::new(reader.finish().expect("it is whole")), last_revision })
 }
 
-/// Checks that the cluster is either empty and counts from 1, or has the backup and higher revisions than the former one.
+/// Checks that the cluster is either empty and counts from 1, or has the backup and higher
+/// revisions than the former one.
 fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
-    let is_restored = |call: &(usize, String)| call.1.starts_with("bootstraps a cluster from a backup");
+    let is_restored =
+        |call: &(usize, String)| call.1.starts_with("bootstraps a cluster from a backup");
     let was_restored = platform.world.fleet.decisions.iter().any(is_restored);
-    let may_be_empty =
-        platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with("bootstraps a cluster with"));
+    let may_be_empty = platform
+        .world
+        .fleet
+        .decisions
+        .iter()
+        .any(|(_, what)| what.starts_with("bootstraps a cluster with"));
     for replica in platform.world.running(0) {
         let node = platform.world.node_of(replica);
         let Some(Answer::Viewed(Ok(view))) =
@@ -168,13 +194,17 @@ fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
         };
         let is_right = match view.get(SAVED.as_bytes()) {
             Some(_) => {
-                was_restored && view.revision() > saved.last_revision && platform.world.has_leapt(node)
+                was_restored
+                    && view.revision() > saved.last_revision
+                    && platform.world.has_leapt(node)
             }
             None => may_be_empty,
         };
         if !is_right {
-            let what =
-                format!("after a backup of a cluster at {}, a replica has {view:?}", saved.last_revision);
+            let what = format!(
+                "after a backup of a cluster at {}, a replica has {view:?}",
+                saved.last_revision
+            );
             return Err(Violation::new("I3", what).into());
         }
     }

@@ -22,7 +22,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
             (platform.mended_members(0).unwrap_or_default(), platform.in_role(MemberRole::Learner));
         let mut observers = platform.shuffled(platform.world.running(0));
         observers.retain(|replica| !members.contains(replica));
-        let (Some(&observer), Some(&learner)) = (observers.first(), platform.shuffled(learners).first())
+        let (Some(&observer), Some(&learner)) =
+            (observers.first(), platform.shuffled(learners).first())
         else {
             continue;
         };
@@ -40,7 +41,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
                 platform.add(1);
             }
             1 => platform.lose_place(learner)?,
-            2 => platform.spoil_member(&observers, |platform, member| platform.freeze(member, SECOND * 8))?,
+            2 => platform
+                .spoil_member(&observers, |platform, member| platform.freeze(member, SECOND * 8))?,
             3 => platform.spoil_member(&observers, |platform, member| {
                 platform.world.stall_disk(platform.world.node_of(member), SECOND * 8);
             })?,
@@ -76,7 +78,8 @@ impl Platform<'_, '_> {
         })
     }
 
-    /// Checks that an event sends these observers no large value that they have had before. The requests of a plan may have new ones.
+    /// Checks that an event sends these observers no large value that they have had before. The
+    /// requests of a plan may have new ones.
     fn without_copying(
         &mut self,
         observers: &[usize],
@@ -91,10 +94,14 @@ impl Platform<'_, '_> {
         self.run_for(SECOND)?;
         let sends = self.world.fleet.largest_sends.take().unwrap_or_default();
         let mut nodes = observers.iter().map(|observer| self.world.node_of(*observer));
-        match nodes.find(|node| !has_requests && sends.get(node).is_some_and(|bytes| *bytes >= LARGE)) {
-            Some(node) => {
-                Err(Violation::new("A9", format!("{} is sent again what it has stored", name(node))).into())
-            }
+        match nodes
+            .find(|node| !has_requests && sends.get(node).is_some_and(|bytes| *bytes >= LARGE))
+        {
+            Some(node) => Err(Violation::new(
+                "A9",
+                format!("{} is sent again what it has stored", name(node)),
+            )
+            .into()),
             None => Ok(()),
         }
     }
@@ -110,7 +117,11 @@ impl Platform<'_, '_> {
         let is_kept = matches!(self.world.own_answer(lease), Some(Answer::Leased(Ok(_))))
             && self.world.engine(node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
         if !is_kept && !self.world.has_had_faults() {
-            return Err(Violation::new("A9", format!("{} loses its lease with its place", name(node))).into());
+            return Err(Violation::new(
+                "A9",
+                format!("{} loses its lease with its place", name(node)),
+            )
+            .into());
         }
         self.world.ask(node, Request::EndLease { handle: OWN_LEASE }, SECOND * 2);
         Ok(())
@@ -118,15 +129,22 @@ impl Platform<'_, '_> {
 
     /// Returns the learner that an observer is connected to.
     pub(super) fn learner_of(&self, observer: usize) -> Option<usize> {
-        let members = self.engine(observer).filter(|engine| engine.served_copy().is_some())?.status().members;
-        let is_linked =
-            |learner: &usize| members.iter().any(|one| one.linked && one.node_id == self.id_of(*learner));
+        let members =
+            self.engine(observer).filter(|engine| engine.served_copy().is_some())?.status().members;
+        let is_linked = |learner: &usize| {
+            members.iter().any(|one| one.linked && one.node_id == self.id_of(*learner))
+        };
         self.in_role(MemberRole::Learner).into_iter().find(is_linked)
     }
 
     /// Makes the member of an observer useless for some time. The observer has to leave it earlier.
-    fn spoil_member(&mut self, observers: &[usize], spoil: impl FnOnce(&mut Self, usize)) -> Checked {
-        let pair = observers.iter().find_map(|observer| Some((*observer, self.learner_of(*observer)?)));
+    fn spoil_member(
+        &mut self,
+        observers: &[usize],
+        spoil: impl FnOnce(&mut Self, usize),
+    ) -> Checked {
+        let pair =
+            observers.iter().find_map(|observer| Some((*observer, self.learner_of(*observer)?)));
         let Some((observer, member)) = pair else { return Ok(()) };
         spoil(self, member);
         self.wait_by(
@@ -134,7 +152,9 @@ impl Platform<'_, '_> {
             SECOND * 5,
             MS * 100,
             "an observer leaves a member that does not serve",
-            |platform| Ok(platform.learner_of(observer) != Some(member) || platform.world.has_had_faults()),
+            |platform| {
+                Ok(platform.learner_of(observer) != Some(member) || platform.world.has_had_faults())
+            },
         )?;
         self.run_for(SECOND * 8)
     }

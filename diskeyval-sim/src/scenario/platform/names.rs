@@ -13,7 +13,8 @@ use crate::schedule::steps::VOTERS;
 /// How long resolvers keep an answer, at the default times.
 const TTL: Duration = Duration::from_secs(30);
 
-/// After this time, a memory-only replica that never had data forgets a cluster that nobody answers for.
+/// After this time, a memory-only replica that never had data forgets a cluster that nobody answers
+/// for.
 const FORGETS_AFTER: Duration = Duration::from_secs(30);
 
 impl Platform<'_, '_> {
@@ -28,11 +29,14 @@ impl Platform<'_, '_> {
     }
 
     fn set_shared(&mut self, replicas: &[usize], is_shared: bool) {
-        replicas.iter().for_each(|replica| self.world.fleet.dns.record(*replica).is_shared = is_shared);
+        replicas
+            .iter()
+            .for_each(|replica| self.world.fleet.dns.record(*replica).is_shared = is_shared);
     }
 }
 
-/// The answers are changing subsets, are cached, are empty for a while, or differ from replica to replica.
+/// The answers are changing subsets, are cached, are empty for a while, or differ from replica to
+/// replica.
 pub(super) fn real_names(platform: &mut Platform<'_, '_>) -> Checked {
     let (count, patience) = (platform.replicas(VOTERS), platform.discovery.patience());
     let listing = match platform.choices.below(5) {
@@ -69,7 +73,8 @@ pub(super) fn real_names(platform: &mut Platform<'_, '_>) -> Checked {
     Ok(())
 }
 
-/// No answer has all replicas, and parts of them could each found a cluster. They are connected by their answers within the grace.
+/// No answer has all replicas, and parts of them could each found a cluster. They are connected by
+/// their answers within the grace.
 fn disjoint_answers(platform: &mut Platform<'_, '_>) -> Checked {
     let (count, patience) = (platform.replicas(2 * VOTERS), platform.discovery.patience());
     let all: Vec<usize> = (0..count).map(|_| platform.create()).collect();
@@ -107,14 +112,16 @@ fn disjoint_answers(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// A restored copy has the secret and the name of production, and probes its replicas. The name at production does not list the copy.
+/// A restored copy has the secret and the name of production, and probes its replicas. The name at
+/// production does not list the copy.
 pub(super) fn restored_copy(platform: &mut Platform<'_, '_>) -> Checked {
     let copy = Environment { number: 1, secret: 0 };
     let copies = [(); VOTERS].map(|()| platform.world.create_replica(copy, false));
     platform.start_all(&copies);
     let production = platform.found(platform.replicas(VOTERS))?;
     platform.mend(1)?;
-    // A first voter that has stored no entry of its leader is as good as blank, and joins the cluster of its name.
+    // A first voter that has stored no entry of its leader is as good as blank, and joins the
+    // cluster of its name.
     platform.run_for(SECOND)?;
     platform.set_shared(&production, true);
     if !platform.world.setting.memory && platform.choices.chance(2, 3) {
@@ -148,8 +155,9 @@ pub(super) fn restored_copy(platform: &mut Platform<'_, '_>) -> Checked {
     platform.run_for(SECOND)
 }
 
-/// Blank replicas meet a member that cannot admit them, and then the cluster is gone. Without directories, they found another one
-/// in the end. With directories they wait, also across restarts.
+/// Blank replicas meet a member that cannot admit them, and then the cluster is gone. Without
+/// directories, they found another one in the end. With directories they wait, also across
+/// restarts.
 pub(super) fn vanished_cluster(platform: &mut Platform<'_, '_>) -> Checked {
     let (members, patience) = (platform.found(VOTERS)?, platform.discovery.patience());
     let is_in_memory = platform.world.setting.memory;
@@ -168,14 +176,19 @@ pub(super) fn vanished_cluster(platform: &mut Platform<'_, '_>) -> Checked {
         platform.world.fleet.is_founded = false;
         platform.run_for(FORGETS_AFTER)?;
         platform.expect_no_cluster("the replicas have just met one")?;
-        platform.await_cluster(patience * 4 + SECOND * 5, "the replicas have met one that is gone")?;
+        platform
+            .await_cluster(patience * 4 + SECOND * 5, "the replicas have met one that is gone")?;
     } else {
         let are_restarted = platform.choices.chance(1, 2);
         if are_restarted {
             blank.iter().for_each(|replica| platform.world.kill_replica(*replica));
             platform.start_all(&blank);
         }
-        platform.run_for(if are_restarted { patience * 3 } else { FORGETS_AFTER + patience * 3 })?;
+        platform.run_for(if are_restarted {
+            patience * 3
+        } else {
+            FORGETS_AFTER + patience * 3
+        })?;
         platform.set_listed(&members, true);
         platform.start_all(&members);
     }

@@ -1,5 +1,6 @@
-//! Processors, uplinks and disks run short while replicas join, voters are drained, keys expire and writes come in a burst. The
-//! cluster may get slow, by what the shortages explain. It loses nothing (A5, A6), and keeps its leader (V17, V20).
+//! Processors, uplinks and disks run short while replicas join, voters are drained, keys expire and
+//! writes come in a burst. The cluster may get slow, by what the shortages explain. It loses
+//! nothing (A5, A6), and keeps its leader (V17, V20).
 
 use core::time::Duration;
 
@@ -22,13 +23,15 @@ const BURST: (u32, u32) = (30, 6);
 /// The keys of a state whose copy takes minutes on a narrow uplink.
 const LARGE_STATE: u32 = 500;
 
-/// The most leaders that a steady shortage of all machines may cost: each voter may need one long delay to learn patience.
+/// The most leaders that a steady shortage of all machines may cost: each voter may need one long
+/// delay to learn patience.
 const LOST_LEADERS: u64 = 3;
 
 /// The most elections that may fail besides, by a split vote or a vote that waits for its disk.
 const FAILED_ELECTIONS: u64 = 3;
 
-/// A leader may yield beside a copy if calls keep failing for 40 election timeouts. Each failure counts for up to ten of those.
+/// A leader may yield beside a copy if calls keep failing for 40 election timeouts. Each failure
+/// counts for up to ten of those.
 const TIMEOUTS_OF_A_FAILURE: u32 = 10;
 const FAILING_TIMEOUTS: u32 = 40 - TIMEOUTS_OF_A_FAILURE;
 
@@ -49,7 +52,11 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.cue_steps();
     if rush.burst {
         let writer = *platform.choices.pick(&old);
-        platform.world.begin_load(platform.world.node_of(writer), SECOND * BURST.1, (BURST.0, SIZE, keys));
+        platform.world.begin_load(
+            platform.world.node_of(writer),
+            SECOND * BURST.1,
+            (BURST.0, SIZE, keys),
+        );
     }
     let (mut new, apart) = (Vec::new(), *platform.choices.pick(&[Duration::ZERO, SECOND]));
     for _ in 0..(rush.joiners + rush.drain).min(7) {
@@ -70,7 +77,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 
     let is_equal = Shortages::of(&platform.world.variants.extras, |_| false) == worst;
     let terms = platform.highest_term().saturating_sub(term);
-    let has_yielded = platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with(YIELDS));
+    let has_yielded =
+        platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with(YIELDS));
     if is_equal && !has_faults && !was_stuck {
         // Each voter that is drained may have to pass the leadership on.
         let leaders = platform.world.conduct.pressure.leaders_after(term);
@@ -78,14 +86,16 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
             return Err(Violation::new(
                 "V20",
                 format!(
-                    "all machines are equally short, and that has cost {leaders} leaders and {terms} terms"
+                    "all machines are equally short, and that has cost {leaders} leaders and \
+                     {terms} terms"
                 ),
             )
             .into());
         }
         // A copy excuses a leader only until calls keep failing.
         let timeout = platform.world.setting.election_timeout;
-        let failing_for = platform.world.conduct.pressure.time_of_failures(timeout * TIMEOUTS_OF_A_FAILURE);
+        let failing_for =
+            platform.world.conduct.pressure.time_of_failures(timeout * TIMEOUTS_OF_A_FAILURE);
         let is_overloaded = rush.burst || failing_for >= timeout * FAILING_TIMEOUTS;
         if has_yielded && !is_overloaded && worst.stall.is_zero() {
             return Err(Violation::new(
@@ -116,7 +126,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 }
 
 impl Platform<'_, '_> {
-    /// Writes a state that only a snapshot can bring to a new replica, and keys that expire a few seconds later.
+    /// Writes a state that only a snapshot can bring to a new replica, and keys that expire a few
+    /// seconds later.
     pub(super) fn fill(&mut self, voters: &[usize], keys: u32, expiring: u32) -> Checked {
         let writer = self.world.node_of(voters[0]);
         for key in 0..keys {
@@ -127,9 +138,9 @@ impl Platform<'_, '_> {
             self.world.write_short_lived(writer, KEYS_OF_A_BATCH, SECOND * 4);
             self.run_for(MS * 20)?;
         }
-        voters
-            .iter()
-            .for_each(|voter| _ = self.world.ask(self.world.node_of(*voter), Request::Snapshot, BUDGET));
+        voters.iter().for_each(|voter| {
+            _ = self.world.ask(self.world.node_of(*voter), Request::Snapshot, BUDGET)
+        });
         self.run_for(SECOND / 2)
     }
 
@@ -164,11 +175,12 @@ impl Platform<'_, '_> {
         self.world.running(0).iter().all(has_them) && self.mended_members(0).is_some()
     }
 
-    /// Ends voters soon after their successors have started. Returns `true` if the disks of all successors have hung meanwhile, for
-    /// longer than a handover.
+    /// Ends voters soon after their successors have started. Returns `true` if the disks of all
+    /// successors have hung meanwhile, for longer than a handover.
     fn drain(&mut self, ending: &[usize], successors: &[usize], limit: Duration) -> Checked<bool> {
         let (has_faults, is_temporary) = (self.world.plans_faults(), self.world.stops_for_good());
-        let is_stuck = is_temporary && !self.world.setting.memory && !has_faults && self.choices.chance(1, 4);
+        let is_stuck =
+            is_temporary && !self.world.setting.memory && !has_faults && self.choices.chance(1, 4);
         let are_admitted = |platform: &mut Self| {
             let learners = platform.in_role(MemberRole::Learner);
             Ok(learners
@@ -177,9 +189,9 @@ impl Platform<'_, '_> {
         };
         if is_stuck {
             self.wait(limit, MS * 20, "a successor is admitted", are_admitted)?;
-            successors
-                .iter()
-                .for_each(|one| self.world.stall_disk(self.world.node_of(*one), HANDOVER + SECOND * 4));
+            successors.iter().for_each(|one| {
+                self.world.stall_disk(self.world.node_of(*one), HANDOVER + SECOND * 4)
+            });
         } else {
             self.run_for(SECOND * 2)?;
         }
@@ -214,7 +226,8 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// V16: a copy does not excuse a leader whose uplink is full of writes, although the writers wait for their answers.
+    /// V16: a copy does not excuse a leader whose uplink is full of writes, although the writers
+    /// wait for their answers.
     fn narrow_leader_goes_beside_a_copy(&mut self) -> Checked {
         let running = self.world.running(0);
         self.fill(&running, LARGE_STATE, 0)?;

@@ -1,5 +1,5 @@
-//! What the platform does to the replicas. Each scenario keeps the conditions of the promises that it checks, and lets the steps of
-//! the plan begin only where those hold in spite of faults.
+//! What the platform does to the replicas. Each scenario keeps the conditions of the promises that
+//! it checks, and lets the steps of the plan begin only where those hold in spite of faults.
 
 use core::time::Duration;
 
@@ -8,8 +8,8 @@ use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
 use super::{
-    Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, init, mishaps, names,
-    pressure, slow_copies, votes,
+    Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, init,
+    mishaps, names, pressure, slow_copies, votes,
 };
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
@@ -70,7 +70,8 @@ impl Platform<'_, '_> {
         replicas
     }
 
-    /// Runs for longer than a bootstrap takes. Meanwhile the platform probes the replicas, if the name depends on that.
+    /// Runs for longer than a bootstrap takes. Meanwhile the platform probes the replicas, if the
+    /// name depends on that.
     pub(super) fn outlast(&mut self) -> Checked {
         let end = self.world.now + self.discovery.patience() * 2;
         while self.world.now < end {
@@ -85,7 +86,8 @@ impl Platform<'_, '_> {
     pub(super) fn expect_no_cluster(&self, although: &str) -> Checked {
         match self.world.fleet.is_founded {
             true => {
-                Err(Violation::new("A1", format!("a cluster is bootstrapped although {although}")).into())
+                Err(Violation::new("A1", format!("a cluster is bootstrapped although {although}"))
+                    .into())
             }
             false => Ok(()),
         }
@@ -104,13 +106,18 @@ impl Platform<'_, '_> {
         Ok(find(&self.world.fleet.decisions).expect("it has waited for that"))
     }
 
-    /// Runs up to the moment at which the leader decides to admit a replica, and returns that replica.
+    /// Runs up to the moment at which the leader decides to admit a replica, and returns that
+    /// replica.
     pub(super) fn next_admission(&mut self) -> Checked<usize> {
         let (decided, until) = (self.world.fleet.decisions.len(), self.world.now + SECOND * 5);
         let admitted = |world: &World<'_>| {
             let mut decisions = world.fleet.decisions[decided..].iter();
-            let id = decisions.find_map(|(_, what)| what.strip_prefix("admits ")?.split(' ').next())?;
-            world.running(0).into_iter().find(|replica| world.id(world.node_of(*replica)).as_str() == id)
+            let id =
+                decisions.find_map(|(_, what)| what.strip_prefix("admits ")?.split(' ').next())?;
+            world
+                .running(0)
+                .into_iter()
+                .find(|replica| world.id(world.node_of(*replica)).as_str() == id)
         };
         self.world.run(until, |world| admitted(world).is_some())?;
         admitted(self.world).ok_or_else(|| self.stuck("a replica gets a free place"))
@@ -123,7 +130,8 @@ fn steady(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// Replicas start one after the other, the lowest id comes late, and the bootstrapping node fails at any step.
+/// Replicas start one after the other, the lowest id comes late, and the bootstrapping node fails
+/// at any step.
 fn founding(platform: &mut Platform<'_, '_>) -> Checked {
     let (count, patience) = (platform.replicas(1), platform.discovery.patience());
     platform.world.cue_steps();
@@ -250,7 +258,8 @@ fn blank_replicas(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// Every replica is replaced by one with a new address and an empty volume, as a Deployment does it.
+/// Every replica is replaced by one with a new address and an empty volume, as a Deployment does
+/// it.
 fn rollout(platform: &mut Platform<'_, '_>) -> Checked {
     let count = platform.replicas(VOTERS);
     let old = platform.found(count)?;
@@ -259,7 +268,8 @@ fn rollout(platform: &mut Platform<'_, '_>) -> Checked {
     let is_killed = platform.choices.chance(1, 3) && !platform.world.variants.is_of_user();
     // Two kills at once can take a majority, and so can two stops without a successor.
     let unavailable = platform.count(0, if is_killed { 1 } else { (count - VOTERS).max(1) });
-    let surge = if is_killed { 1 - unavailable } else { platform.count(usize::from(unavailable == 0), 3) };
+    let surge =
+        if is_killed { 1 - unavailable } else { platform.count(usize::from(unavailable == 0), 3) };
     platform.roll_out(old, Rollout { surge, unavailable, is_killed })
 }
 
@@ -311,7 +321,8 @@ fn restart_all(platform: &mut Platform<'_, '_>) -> Checked {
         platform.end_all(&all, &Request::Stop)?;
     }
     all.iter().for_each(|replica| platform.world.kill_replica(*replica));
-    let mut hosts: Vec<String> = all.iter().map(|replica| platform.world.host_of(*replica)).collect();
+    let mut hosts: Vec<String> =
+        all.iter().map(|replica| platform.world.host_of(*replica)).collect();
     hosts.rotate_left(1);
     let are_exchanged = platform.choices.chance(1, 2);
     for (replica, next) in all.iter().zip(hosts) {
@@ -329,7 +340,8 @@ fn restart_all(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// Partitions heal about when a member is replaced, removed replicas return, and voters are lost for good.
+/// Partitions heal about when a member is replaced, removed replicas return, and voters are lost
+/// for good.
 fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS))?;
     if !platform.world.setting.memory && platform.choices.chance(1, 5) {
@@ -338,7 +350,8 @@ fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.cue_steps();
     for _ in 0..platform.count(1, 3) {
         let (running, voters) = (platform.world.running(0), platform.in_role(MemberRole::Voter));
-        let among = if platform.choices.chance(1, 3) || voters.is_empty() { &running } else { &voters };
+        let among =
+            if platform.choices.chance(1, 3) || voters.is_empty() { &running } else { &voters };
         let victim = *platform.choices.pick(among);
         let span = platform.discovery.patience() - MS * 500 + platform.span(SECOND * 2);
         match platform.choices.below(3) {
@@ -352,7 +365,8 @@ fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
     Ok(())
 }
 
-/// The entry that admits a replica reaches only that replica. It links to the next leader, which has to admit it again.
+/// The entry that admits a replica reaches only that replica. It links to the next leader, which
+/// has to admit it again.
 fn admission_is_lost(platform: &mut Platform<'_, '_>) -> Checked {
     let mut others = platform.world.running(0);
     let leader = platform.leader(0).ok_or_else(|| platform.stuck("the leader stays"))?;
@@ -371,10 +385,12 @@ fn admission_is_lost(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// A directory is copied, or the name lists replicas of another environment, with the same secret or another one.
+/// A directory is copied, or the name lists replicas of another environment, with the same secret
+/// or another one.
 fn copies_and_environments(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS + 1))?;
-    let (learners, voters) = (platform.in_role(MemberRole::Learner), platform.in_role(MemberRole::Voter));
+    let (learners, voters) =
+        (platform.in_role(MemberRole::Learner), platform.in_role(MemberRole::Voter));
     let Some(&lost) = voters.first() else { return Err(platform.stuck("the leader stays")) };
     if let (true, &[learner]) =
         (!platform.world.setting.memory && platform.choices.chance(1, 2), &learners[..])

@@ -1,4 +1,5 @@
-//! V22: a receiver with a narrow link does not tax those that come later, and they do not make it begin again for nothing.
+//! V22: a receiver with a narrow link does not tax those that come later, and they do not make it
+//! begin again for nothing.
 
 use core::time::Duration;
 
@@ -20,7 +21,9 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     // Observers choose any member, so it takes several for two to meet.
     let at_once = if old.len() >= MAX_MEMBERS { 4 } else { 1 };
     let slow = platform.add(at_once);
-    slow.iter().for_each(|one| platform.world.move_away(platform.world.node_of(*one), Duration::ZERO, RATE));
+    slow.iter().for_each(|one| {
+        platform.world.move_away(platform.world.node_of(*one), Duration::ZERO, RATE)
+    });
     platform.run_for(SECOND * 5)?;
 
     let mut quick = Vec::new();
@@ -46,7 +49,8 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 impl Platform<'_, '_> {
     /// Waits until these replicas have applied what is committed now.
     fn await_data(&mut self, replicas: &[usize]) -> Checked {
-        let commit = self.status_of_leader(0).ok_or_else(|| self.stuck("the leader stays"))?.commit_index;
+        let commit =
+            self.status_of_leader(0).ok_or_else(|| self.stuck("the leader stays"))?.commit_index;
         self.wait(SECOND * 30, MS * 100, "new replicas get the data", |platform| {
             Ok(replicas
                 .iter()

@@ -19,7 +19,10 @@ impl Platform<'_, '_> {
     /// Returns how many of these replicas are temporary, and how many pairs share a zone.
     fn weakness(&self, replicas: &[usize]) -> (usize, usize) {
         let beside = |one: &usize| {
-            replicas.iter().filter(|other| self.world.zone_of(**other) == self.world.zone_of(*one)).count()
+            replicas
+                .iter()
+                .filter(|other| self.world.zone_of(**other) == self.world.zone_of(*one))
+                .count()
         };
         (
             replicas.iter().filter(|replica| self.world.is_temporary(**replica)).count(),
@@ -33,16 +36,19 @@ impl Platform<'_, '_> {
         if self.zones_of(&all).len() < 2 && [0, all.len()].contains(&self.weakness(&all).0) {
             return Ok(());
         }
-        let moves =
-            u32::try_from(self.world.fleet.voters.max(self.former_voters).max(VOTERS) - 1).expect("few");
+        let moves = u32::try_from(self.world.fleet.voters.max(self.former_voters).max(VOTERS) - 1)
+            .expect("few");
         let limit = self.discovery.patience() * 2 * moves + SECOND * 5;
         let are_best = |platform: &mut Self| {
             let (voters, mut best) = (platform.in_role(MemberRole::Voter), Vec::new());
             for _ in &voters {
                 let others = all.iter().copied().filter(|one| !best.contains(one));
-                best.extend(others.min_by_key(|one| platform.weakness(&[&best[..], &[*one]].concat())));
+                best.extend(
+                    others.min_by_key(|one| platform.weakness(&[&best[..], &[*one]].concat())),
+                );
             }
-            Ok(platform.mended_members(0).is_some() && platform.weakness(&voters) == platform.weakness(&best))
+            Ok(platform.mended_members(0).is_some()
+                && platform.weakness(&voters) == platform.weakness(&best))
         };
         let what = "the votes go to lasting replicas, and spread over the zones";
         self.wait_by("A7", limit, SECOND / 4, what, are_best)?;
@@ -61,7 +67,8 @@ impl Platform<'_, '_> {
     }
 }
 
-/// A rollout starts two replicas beside two proven learners, and stops two voters. Then the new ones crash, again and again.
+/// A rollout starts two replicas beside two proven learners, and stops two voters. Then the new
+/// ones crash, again and again.
 pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS + 2))?;
     platform.await_spread()?;
@@ -82,7 +89,9 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
     if !platform.world.has_had_faults()
         && platform.in_role(MemberRole::Voter).iter().any(|voter| new.contains(voter))
     {
-        return Err(Violation::new("A7", "a new replica has got a vote beside proven learners").into());
+        return Err(
+            Violation::new("A7", "a new replica has got a vote beside proven learners").into()
+        );
     }
     // Faults may have held the proven learners up. The platform kills no majority.
     if new.iter().all(|replica| !platform.in_role(MemberRole::Learner).contains(replica)) {
@@ -98,7 +107,8 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// Each of three zones is lost in turn, once the votes have spread. The others go on before anything is replaced.
+/// Each of three zones is lost in turn, once the votes have spread. The others go on before
+/// anything is replaced.
 pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
     let (count, patience) = (platform.replicas(VOTERS), platform.discovery.patience());
     // The last zone may come late, when the others have taken all places.
@@ -127,12 +137,15 @@ pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
         }
         let back_at = platform.world.now + span;
         platform.run_for(MS * 100)?;
-        let (began, limit, what) = (platform.world.now, SECOND * 7, "the replicas of the other zones serve");
+        let (began, limit, what) =
+            (platform.world.now, SECOND * 7, "the replicas of the other zones serve");
         platform.wait(limit, MS * 50, what, |platform| {
-            let are_ready = platform.count_ready(&others)? == others.len() && !platform.is_late(began, limit);
+            let are_ready =
+                platform.count_ready(&others)? == others.len() && !platform.is_late(began, limit);
             Ok(are_ready || platform.world.has_had_faults())
         })?;
-        // A replica that a fault has restarted is new, and so is ready only once the lost voter is replaced.
+        // A replica that a fault has restarted is new, and so is ready only once the lost voter is
+        // replaced.
         platform.await_ready(&others, limit + patience * 2, what)?;
         platform.run_for(back_at.max(platform.world.now).since(platform.world.now))?;
         if is_gone && platform.world.stops_for_good() {
@@ -150,8 +163,10 @@ pub(super) fn lost_zones(platform: &mut Platform<'_, '_>) -> Checked {
 fn replace_within_its_zone(platform: &mut Platform<'_, '_>) -> Checked {
     platform.await_spread()?;
     platform.run_for(platform.discovery.patience())?;
-    let (voters, zones) =
-        (platform.in_role(MemberRole::Voter), platform.zones_of(&platform.in_role(MemberRole::Learner)));
+    let (voters, zones) = (
+        platform.in_role(MemberRole::Voter),
+        platform.zones_of(&platform.in_role(MemberRole::Learner)),
+    );
     let has_successor =
         |voter: &usize| platform.world.zone_of(*voter).is_some_and(|zone| zones.contains(&zone));
     let Some(voter) = voters.iter().copied().find(has_successor) else { return Ok(()) };
@@ -159,14 +174,17 @@ fn replace_within_its_zone(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.delete_replica(voter);
     platform.mend(0)?;
     if platform.zones_of(&platform.in_role(MemberRole::Voter)) != platform.zones_of(&voters) {
-        return Err(
-            Violation::new("A7", "the successor of a voter is in a zone that has a vote already").into()
-        );
+        return Err(Violation::new(
+            "A7",
+            "the successor of a voter is in a zone that has a vote already",
+        )
+        .into());
     }
     Ok(())
 }
 
-/// The disks of one or two voters are full, or that of one hangs. They lose their votes, so the cluster survives a crash after that.
+/// The disks of one or two voters are full, or that of one hangs. They lose their votes, so the
+/// cluster survives a crash after that.
 pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS + 2))?;
     platform.await_spread()?;
@@ -199,7 +217,8 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
     }
     let unfit: Vec<usize> =
         bad.iter().copied().filter(|replica| hangs || is_full(platform, replica)).collect();
-    // A majority has to store the replacement. If that majority is full and a reserve is lost, the cluster may wait for room.
+    // A majority has to store the replacement. If that majority is full and a reserve is lost, the
+    // cluster may wait for room.
     let (began, mut waits_for_room) = (platform.world.now, false);
     let are_replaced = |platform: &mut Platform<'_, '_>| {
         let (voters, world) = (platform.in_role(MemberRole::Voter), &platform.world);
@@ -219,15 +238,22 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
     if goes_on(platform) && unfit == bad && !waits_for_room {
         let mut fit = platform.world.running(0);
         fit.retain(|replica| !bad.contains(replica) && *replica != voters[2]);
-        let processes: Vec<_> = fit.iter().map(|replica| platform.world.process_of(*replica)).collect();
+        let processes: Vec<_> =
+            fit.iter().map(|replica| platform.world.process_of(*replica)).collect();
         platform.run_for(SECOND)?;
         platform.world.kill_replica(voters[2]);
         let (began, limit) = (platform.world.now, SECOND * 5);
-        platform.wait(limit, MS * 50, "the cluster survives a crash beside the bad disks", |platform| {
-            // A replica that the plan has restarted is ready only when the dead voter is replaced, or is back.
-            fit.retain(|replica| processes.contains(&platform.world.process_of(*replica)));
-            Ok(platform.count_ready(&fit)? == fit.len() && !platform.is_late(began, limit))
-        })?;
+        platform.wait(
+            limit,
+            MS * 50,
+            "the cluster survives a crash beside the bad disks",
+            |platform| {
+                // A replica that the plan has restarted is ready only when the dead voter is replaced,
+                // or is back.
+                fit.retain(|replica| processes.contains(&platform.world.process_of(*replica)));
+                Ok(platform.count_ready(&fit)? == fit.len() && !platform.is_late(began, limit))
+            },
+        )?;
         platform.world.start_replica(voters[2]);
     }
     bad.iter().for_each(|replica| platform.world.heal_machine(platform.world.node_of(*replica)));

@@ -1,4 +1,5 @@
-//! C3: a client that knew one address at first finds the cluster after all nodes have moved to others, one after the other.
+//! C3: a client that knew one address at first finds the cluster after all nodes have moved to
+//! others, one after the other.
 
 use diskeyval_core::{Answer, Engine, Op, Request};
 
@@ -12,7 +13,8 @@ use crate::trace::observe::Violation;
 /// One run in so many with clients outside the cluster has this phase.
 const ONE_OF: u64 = 3;
 
-/// Restarts each node at another address, and last the one that serves the client. Returns whether it has done so.
+/// Restarts each node at another address, and last the one that serves the client. Returns whether
+/// it has done so.
 pub(super) fn all_nodes_move(
     world: &mut World<'_>,
     core: &[usize],
@@ -21,7 +23,8 @@ pub(super) fn all_nodes_move(
     let Some(client) = world.client_numbers().first().copied() else { return Ok(false) };
     let nodes = world.setting.nodes;
     let can_restart = nodes > 2 && !world.setting.memory && world.setting.reshape.is_none();
-    let all_are_up = core.len() == nodes || world.setting.rest == Rest::Fine && settled(world, &all(nodes));
+    let all_are_up =
+        core.len() == nodes || world.setting.rest == Rest::Fine && settled(world, &all(nodes));
     if !can_restart || !all_are_up || !world.chance(1, ONE_OF) {
         return Ok(false);
     }
@@ -30,14 +33,16 @@ pub(super) fn all_nodes_move(
     is_served(world, client, bounds)?;
     for node in all(nodes).into_iter().filter(|node| *node != last).chain([last]) {
         if node == last {
-            // It has to tell the client where the others are before it stops. An operator takes longer than that.
+            // It has to tell the client where the others are before it stops. An operator takes
+            // longer than that.
             world.run(world.now + bounds.leader, |_| false)?;
         }
         world.move_node(node);
         let otherwise = format!("{} has moved, and the others do not know its address", name(node));
         must(world, "V4", bounds.leader * 2, &otherwise, |world| {
-            let knows =
-                |other: &usize| world.engine(*other).is_some_and(|engine| has_address(world, engine, node));
+            let knows = |other: &usize| {
+                world.engine(*other).is_some_and(|engine| has_address(world, engine, node))
+            };
             settled(world, &all(nodes)) && all(nodes).iter().all(knows)
         })?;
     }

@@ -1,7 +1,7 @@
 //! V13: a member catches up within a time limit if its link can carry the load.
 //!
-//! The load takes half of what the link carries. The leader compacts its log several times while it sends the snapshot, so it
-//! has to keep the entries that the member needs afterwards.
+//! The load takes half of what the link carries. The leader compacts its log several times while it
+//! sends the snapshot, so it has to keep the entries that the member needs afterwards.
 
 use core::time::Duration;
 
@@ -28,7 +28,8 @@ pub(super) struct Member {
     pub(super) empty: bool,
 }
 
-/// Lets a follower miss more than the log holds, if the cluster can do without it, and starts it again under load.
+/// Lets a follower miss more than the log holds, if the cluster can do without it, and starts it
+/// again under load.
 pub(super) fn a_far_member_catches_up(
     world: &mut World<'_>,
     core: &[usize],
@@ -63,7 +64,8 @@ pub(super) fn a_far_member_catches_up(
     // A window is sent, and then acknowledged. The link carries at least one in this time.
     let per_window = Duration::from_secs(1) * window / member.rate + trip;
     let pause = per_window * 2 * SIZE / window;
-    // The load leaves half of the link, so the data take as long as it takes to rewrite them. The bound is twice that.
+    // The load leaves half of the link, so the data take as long as it takes to rewrite them. The
+    // bound is twice that.
     let within = RECONNECT + bounds.election + pause * keys * 2 + trip * 20;
     let (end, mut written, mut asked) = (world.now + within, 0, Vec::new());
     loop {
@@ -76,8 +78,10 @@ pub(super) fn a_far_member_catches_up(
             }
             world.run(world.now + pause, |_| false)?;
         }
-        // The member has caught up once it needs no longer than a round trip and one write for what the leader has.
-        let has_it = |engine: &Engine| engine.is_member() && Some(engine.vitals().applied) >= committed;
+        // The member has caught up once it needs no longer than a round trip and one write for what
+        // the leader has.
+        let has_it =
+            |engine: &Engine| engine.is_member() && Some(engine.vitals().applied) >= committed;
         if world.engine(far).is_some_and(has_it) {
             break;
         }

@@ -13,21 +13,26 @@ const KEY: &str = "expiring";
 /// How long the key lives.
 const TTL: Duration = Duration::from_millis(500);
 
-/// The shortest time from one write to the next. Without it, a single node would take a thousand in no time.
+/// The shortest time from one write to the next. Without it, a single node would take a thousand in
+/// no time.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Sets a key that expires, and waits until it is gone. Meanwhile there are other writes, one after the other.
+/// Sets a key that expires, and waits until it is gone. Meanwhile there are other writes, one after
+/// the other.
 pub(super) fn keys_are_soon_gone(
     world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
-    let Some(node) = core.iter().copied().find(|node| world.engine(*node).is_some_and(has_batches)) else {
+    let Some(node) = core.iter().copied().find(|node| world.engine(*node).is_some_and(has_batches))
+    else {
         return Ok(());
     };
     let set = Request::Batch(Op::set(KEY, "1").expires(TTL).into());
     let set = world.ask(node, set, bounds.request * 2);
-    must(world, "V2", bounds.request, "a batch is not answered", |world| world.own_answer(set).is_some())?;
+    must(world, "V2", bounds.request, "a batch is not answered", |world| {
+        world.own_answer(set).is_some()
+    })?;
     let Some(Answer::Batched(Ok(result))) = world.own_answer(set) else { return Ok(()) };
     let soon = TTL + bounds.request;
     let watch = |after| Request::Watch { range: KeyRange::one(KEY), after, with_keys: true };

@@ -1,5 +1,5 @@
-//! V14: a leader that uses no lease reads is replaced in one election as soon as its connections close, and a write that waits is
-//! answered without any further pause.
+//! V14: a leader that uses no lease reads is replaced in one election as soon as its connections
+//! close, and a write that waits is answered without any further pause.
 
 use diskeyval_core::{Answer, Op, Request};
 
@@ -10,7 +10,8 @@ use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
 use crate::trace::observe::Violation;
 
-/// Kills the leader, if the others can go on, and if the election timeout is ten round trips or more, as the manual asks.
+/// Kills the leader, if the others can go on, and if the election timeout is ten round trips or
+/// more, as the manual asks.
 pub(super) fn a_crashed_leader_is_replaced_at_once(
     world: &mut World<'_>,
     core: &[usize],
@@ -24,7 +25,8 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
     if !can_be_spared || !is_simple || trip * 10 > setting.election_timeout || world.has_quota() {
         return Ok(());
     }
-    // Each voter has two turns. Then come the election, the first entry, and the write with one rejection.
+    // Each voter has two turns. Then come the election, the first entry, and the write with one
+    // rejection.
     let within = turn * 2 * u32::try_from(setting.nodes - 1).unwrap_or(u32::MAX) + trip * 10;
     // A restart, or a former leader with a lease, binds a voter for this long.
     let before = world.leader();
@@ -38,8 +40,10 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
     let Some(leader) = leader.map(|(node, _)| node).filter(is_fit) else { return Ok(()) };
     let Some(&writer) = core.iter().rfind(|node| **node != leader) else { return Ok(()) };
     world.take_down(leader, false);
-    let write = world.ask(writer, Request::Batch(Op::set(OWN_KEY, "after a crash").into()), bounds.leader);
-    let otherwise = format!("the leader {} has crashed, and {} answers no write", name(leader), name(writer));
+    let write =
+        world.ask(writer, Request::Batch(Op::set(OWN_KEY, "after a crash").into()), bounds.leader);
+    let otherwise =
+        format!("the leader {} has crashed, and {} answers no write", name(leader), name(writer));
     must(world, "V14", within, &otherwise, |world| world.own_answer(write).is_some())?;
     let elections = world.leader().zip(before).map_or(0, |((_, now), (_, then))| now.0 - then.0);
     // A preferred leader may have taken over already.
@@ -53,5 +57,7 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
         world.coverage.count("run: a crashed leader was replaced at once");
     }
     world.start(leader);
-    must(world, "V1", bounds.leader, &format!("{} is not back", name(leader)), |world| settled(world, core))
+    must(world, "V1", bounds.leader, &format!("{} is not back", name(leader)), |world| {
+        settled(world, core)
+    })
 }

@@ -24,7 +24,8 @@ pub(super) fn begin(world: &mut World<'_>) -> Result<(), Violation> {
     let (mut choices, hostile) = (Choices::from_seed(!world.setting.noise), world.setting.hostile);
     world.run(Time(0) + choices.span((Duration::ZERO, hostile / 2)), |_| false)?;
     for nth in 0..choices.between(1, 2) {
-        let (node, budget) = (choices.place(world.setting.nodes), choices.span((SECOND / 10, SECOND * 5)));
+        let (node, budget) =
+            (choices.place(world.setting.nodes), choices.span((SECOND / 10, SECOND * 5)));
         if world.init(node, Request::Init, budget).is_some() && nth > 0 {
             world.coverage.count("init: two at once");
         }
@@ -37,7 +38,11 @@ pub(super) fn begin(world: &mut World<'_>) -> Result<(), Violation> {
 }
 
 /// Checks that one more call succeeds, once all members run undisturbed.
-pub(super) fn repeat(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+pub(super) fn repeat(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     if world.variants.init().is_none() || core.len() < world.setting.nodes {
         return Ok(());
     }
@@ -47,14 +52,15 @@ pub(super) fn repeat(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> 
     })?;
     match world.own_answer(ticket) {
         Some(Answer::Initialized(Ok(_))) => Ok(()),
-        other => {
-            Err(Violation::new("I3", format!("all members run, and `init` answers {:?}", other.map(tell))))
-        }
+        other => Err(Violation::new(
+            "I3",
+            format!("all members run, and `init` answers {:?}", other.map(tell)),
+        )),
     }
 }
 
-/// Ends a run: all members lose their volumes, or all but one that is paused, cut off or down. They must start no cluster, beside that
-/// member not even by `init`.
+/// Ends a run: all members lose their volumes, or all but one that is paused, cut off or down. They
+/// must start no cluster, beside that member not even by `init`.
 pub(super) fn lose_volumes(world: &mut World<'_>, core: &[usize]) -> Result<(), Violation> {
     if world.variants.init().is_none() || core.len() < world.setting.nodes.max(2) {
         return Ok(());

@@ -1,5 +1,5 @@
-//! V1, V5, V6, V8 and V12: a cluster without faults needs little time and few terms to elect a leader, and keeps it, unless another
-//! member is preferred.
+//! V1, V5, V6, V8 and V12: a cluster without faults needs little time and few terms to elect a
+//! leader, and keeps it, unless another member is preferred.
 
 use core::time::Duration;
 
@@ -14,13 +14,15 @@ use crate::trace::observe::Violation;
 /// The number of terms that the core may need until it has settled.
 pub(crate) const MOST_TERMS: u64 = 3;
 
-/// How often in a hundred election timeouts a transfer to a preferred member with flapping links may cost the leader its term.
+/// How often in a hundred election timeouts a transfer to a preferred member with flapping links
+/// may cost the leader its term.
 const MOST_FAILED_TRANSFERS: u32 = 2;
 
 /// The election timeouts by which a node that should not lead delays its elections.
 pub(super) const MAX_EXTRA_TIMEOUTS: u32 = 4;
 
-/// Checks that there is a leader after one wait, and one more for each term that has had a split vote. V5 limits those.
+/// Checks that there is a leader after one wait, and one more for each term that has had a split
+/// vote. V5 limits those.
 pub(super) fn one_is_elected(
     world: &mut World<'_>,
     core: &[usize],
@@ -29,21 +31,24 @@ pub(super) fn one_is_elected(
     let mut within = bounds.wait + bounds.founding;
     for _ in 0..MOST_TERMS + 2 {
         let term = highest_term(world, core);
-        let has_moved = |world: &World<'_>| world.leader().is_some() || highest_term(world, core) > term;
+        let has_moved =
+            |world: &World<'_>| world.leader().is_some() || highest_term(world, core) > term;
         must(world, "V1", within, "the surviving majority holds no election", has_moved)?;
         within = bounds.wait;
     }
     Ok(())
 }
 
-/// Checks how many terms the core has needed. A preferred leader begins one more, and a failed attempt another.
+/// Checks how many terms the core has needed. A preferred leader begins one more, and a failed
+/// attempt another.
 pub(super) fn needed_few_terms(world: &World<'_>, grown: u64) -> Result<(), Violation> {
     let most = if has_preferences(world) { MOST_TERMS + 2 } else { MOST_TERMS };
     if grown <= most {
         return Ok(());
     }
-    let what =
-        format!("the surviving majority needed {grown} terms for a stable leader, but the limit is {most}");
+    let what = format!(
+        "the surviving majority needed {grown} terms for a stable leader, but the limit is {most}"
+    );
     Err(Violation { rule: "V5", what })
 }
 
@@ -52,8 +57,8 @@ pub(super) fn none_leads_alone(world: &World<'_>, core: &[usize]) -> Result<(), 
     if !matches!(world.setting.rest, Rest::CutOff | Rest::Deaf | Rest::Mute) {
         return Ok(());
     }
-    let others =
-        (0..world.setting.nodes).filter(|node| !core.contains(node) && !world.has_own_cluster(*node));
+    let others = (0..world.setting.nodes)
+        .filter(|node| !core.contains(node) && !world.has_own_cluster(*node));
     for node in others {
         if world.engine(node).is_some_and(Engine::is_leader) {
             let what = format!("{} still leads without a majority", name(node));
@@ -76,8 +81,13 @@ pub(super) fn are_undisturbed(
     Err(Violation { rule: "V8", what })
 }
 
-/// Checks that a connected majority keeps its leader, whatever the other nodes do, and that it is the preferred one.
-pub(super) fn stay(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+/// Checks that a connected majority keeps its leader, whatever the other nodes do, and that it is
+/// the preferred one.
+pub(super) fn stay(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     world.coverage.count("run: stable leader without faults");
     let Some((leader, term)) = world.leader().filter(|(node, _)| core.contains(node)) else {
         // A leader whose connections flap may be replaced.
@@ -88,7 +98,8 @@ pub(super) fn stay(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
         return Ok(());
     }
     if !keeps_leader(world, core, bounds, bounds.election * 50)? {
-        let what = format!("{} led in term {term} without any fault, but was replaced", name(leader));
+        let what =
+            format!("{} led in term {term} without any fault, but was replaced", name(leader));
         return Err(Violation { rule: "V6", what });
     }
     has_preferred_leader(world, core)
@@ -114,10 +125,12 @@ fn keeps_leader(
         must(world, "V1", bounds.leader, "there is no leader after a transfer", |world| {
             settled(world, core)
         })?;
-        let priority = |leader: Option<(usize, _)>| leader.map(|(node, _)| world.variants.priority_of(node));
+        let priority =
+            |leader: Option<(usize, _)>| leader.map(|(node, _)| world.variants.priority_of(node));
         if priority(world.leader()) <= priority(leader) {
             // A transfer to a preferred member fails if its connections break at that moment.
-            let is_preferred = |node: usize| Some(world.variants.priority_of(node)) > priority(leader);
+            let is_preferred =
+                |node: usize| Some(world.variants.priority_of(node)) > priority(leader);
             let mut others = (0..world.setting.nodes).filter(|node| !core.contains(node));
             failed_transfers += 1;
             if world.setting.rest != Rest::Flapping

@@ -1,4 +1,5 @@
-//! T4: what has a lease is gone soon after its program has released it, or has stopped, however long the lease would live.
+//! T4: what has a lease is gone soon after its program has released it, or has stopped, however
+//! long the lease would live.
 
 use core::time::Duration;
 
@@ -50,7 +51,8 @@ pub(super) fn end_with_clients(
 ) -> Result<(), Violation> {
     let mut held = Vec::new();
     // The lease of a client may be one of the second cluster.
-    let clients = if world.variants.may_have_two_clusters { Vec::new() } else { world.client_numbers() };
+    let clients =
+        if world.variants.may_have_two_clusters { Vec::new() } else { world.client_numbers() };
     for client in clients {
         let holder = Holder::Client(client);
         held.extend(take(world, holder, bounds)?.map(|revision| (holder, revision)));
@@ -71,11 +73,14 @@ pub(super) fn end_with_clients(
             World::clients_have_answered,
         )?;
     }
-    // A client waits only briefly for its leases to end. That needs a leader, which a flapping node may have deposed or lost just then.
+    // A client waits only briefly for its leases to end. That needs a leader, which a flapping node
+    // may have deposed or lost just then.
     if world.setting.rest == Rest::Flapping && highest_term(world, core) > term {
         return Ok(());
     }
-    for ((holder, revision), _) in held.into_iter().zip(are_at_flapping_nodes).filter(|(_, flaps)| !flaps) {
+    for ((holder, revision), _) in
+        held.into_iter().zip(are_at_flapping_nodes).filter(|(_, flaps)| !flaps)
+    {
         is_soon_gone(world, core[0], holder, revision, bounds)?;
     }
     Ok(())
@@ -104,17 +109,21 @@ pub(super) fn end_with_a_node(
     })
 }
 
-/// Takes a lease, and sets a key that lives as long. Half of the programs also end it, just before they stop. Returns the
-/// revision of the key, if the cluster takes leases.
+/// Takes a lease, and sets a key that lives as long. Half of the programs also end it, just before
+/// they stop. Returns the revision of the key, if the cluster takes leases.
 fn take(world: &mut World<'_>, holder: Holder, bounds: &Bounds) -> Result<Option<u64>, Violation> {
     let within = bounds.leader + bounds.request;
     let lease = holder.ask(world, Request::Lease { handle: HANDLE, ttl: TTL }, within);
-    must(world, "V2", within * 2, "a lease is not answered", |world| world.own_answer(lease).is_some())?;
+    must(world, "V2", within * 2, "a lease is not answered", |world| {
+        world.own_answer(lease).is_some()
+    })?;
     let Some(Answer::Leased(Ok(lease))) = world.own_answer(lease) else { return Ok(None) };
     let lease: LeaseId = *lease;
     let set = Request::Batch(Op::set(holder.name(), "held").expires(lease).into());
     let set = holder.ask(world, set, within);
-    must(world, "V2", within * 2, "a batch is not answered", |world| world.own_answer(set).is_some())?;
+    must(world, "V2", within * 2, "a batch is not answered", |world| {
+        world.own_answer(set).is_some()
+    })?;
     let Some(Answer::Batched(Ok(set))) = world.own_answer(set) else { return Ok(None) };
     let revision = set.revision;
     if world.chance(1, 2) {
@@ -132,13 +141,16 @@ fn is_soon_gone(
     bounds: &Bounds,
 ) -> Result<(), Violation> {
     let within = bounds.leader + bounds.request;
-    let otherwise = format!("{} has stopped, and what it had a lease for is still there", holder.name());
+    let otherwise =
+        format!("{} has stopped, and what it had a lease for is still there", holder.name());
     let mut after = revision.into();
     loop {
         let watch = Request::Watch { range: KeyRange::one(holder.name()), after, with_keys: true };
         let watch = world.ask(asked, watch, within * 2);
         let is_gone = |world: &World<'_>| super::expiry::is_gone(world, watch, &holder.name());
-        must(world, "T4", within, &otherwise, |world| is_gone(world) || gap(world, watch).is_some())?;
+        must(world, "T4", within, &otherwise, |world| {
+            is_gone(world) || gap(world, watch).is_some()
+        })?;
         match gap(world, watch) {
             // So much was written since that the node has forgotten the rest.
             Some(to) if !is_gone(world) => after = to,

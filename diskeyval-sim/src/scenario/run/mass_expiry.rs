@@ -1,4 +1,5 @@
-//! T5: what is due expires within a few round trips, also if masses of other keys are due before it.
+//! T5: what is due expires within a few round trips, also if masses of other keys are due before
+//! it.
 
 use core::time::Duration;
 
@@ -21,7 +22,8 @@ const LATER: Duration = Duration::from_millis(3);
 /// The longest time for which a leader collects what is due.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Lets many keys expire at the same time, and a lock just after them. Long round trips make each commit count.
+/// Lets many keys expire at the same time, and a lock just after them. Long round trips make each
+/// commit count.
 pub(super) fn a_lock_does_not_wait_for_other_keys(
     world: &mut World<'_>,
     core: &[usize],
@@ -30,9 +32,11 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
 ) -> Result<(), Violation> {
     let setting = &world.setting;
     // Nothing expires while the log is full, and clocks with leases differ in their rates.
-    let is_simple = setting.log_bytes >= 1 << 24 && !setting.lease && setting.rest != Rest::Flapping;
-    let leads =
-        world.leader().filter(|(leader, _)| is_simple && core.contains(leader) && settled(world, core));
+    let is_simple =
+        setting.log_bytes >= 1 << 24 && !setting.lease && setting.rest != Rest::Flapping;
+    let leads = world
+        .leader()
+        .filter(|(leader, _)| is_simple && core.contains(leader) && settled(world, core));
     let Some((leader, _)) = leads else { return Ok(()) };
     // A flush may wait for the one before, and for a part of a snapshot.
     let near = setting.delay.1 * 2 + setting.disk.1 * 8;
@@ -61,21 +65,26 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
     let within = (delay * 2 + near + PAUSE) * (1 + rounds_for(keys + 1)) + LATER;
     world.run(due + within, |_| false)?;
     let read = world.ask(leader, Request::Get { key: LOCK.into(), read: Read::Local }, BUDGET);
-    must(world, "V2", bounds.request, "a read is not answered", |world| world.own_answer(read).is_some())?;
+    must(world, "V2", bounds.request, "a read is not answered", |world| {
+        world.own_answer(read).is_some()
+    })?;
     world.move_back(leader);
     if world.leader() != leads {
         return Ok(());
     }
     if matches!(world.own_answer(read), Some(Answer::Read(Ok(Some(_))))) {
-        let what =
-            format!("{} still has a key {within:?} after its time, with {keys} due before it", name(leader));
+        let what = format!(
+            "{} still has a key {within:?} after its time, with {keys} due before it",
+            name(leader)
+        );
         return Err(Violation { rule: "T5", what });
     }
     world.coverage.count("run: many keys have expired at once");
     Ok(())
 }
 
-/// Returns how many rounds a leader may take for so many keys. Each has twice the ticks of the one before, and eight at most.
+/// Returns how many rounds a leader may take for so many keys. Each has twice the ticks of the one
+/// before, and eight at most.
 fn rounds_for(keys: u32) -> u32 {
     match keys.div_ceil(KEYS_OF_A_TICK) {
         ticks @ ..=7 => ticks.ilog2() + 1,
@@ -85,6 +94,8 @@ fn rounds_for(keys: u32) -> u32 {
 
 /// Waits for the answer to a batch. Returns `false` if it is refused, as it is at a quota.
 fn is_applied(world: &mut World<'_>, batch: Ticket, bounds: &Bounds) -> Result<bool, Violation> {
-    must(world, "V2", bounds.request, "a batch is not answered", |world| world.own_answer(batch).is_some())?;
+    must(world, "V2", bounds.request, "a batch is not answered", |world| {
+        world.own_answer(batch).is_some()
+    })?;
     Ok(matches!(world.own_answer(batch), Some(Answer::Batched(Ok(_)))))
 }

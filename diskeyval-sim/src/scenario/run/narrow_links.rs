@@ -1,4 +1,5 @@
-//! V15: a leader stays while bytes flow, also if one value takes longer than an election timeout to cross a link.
+//! V15: a leader stays while bytes flow, also if one value takes longer than an election timeout to
+//! cross a link.
 
 use core::time::Duration;
 
@@ -13,14 +14,16 @@ use crate::trace::observe::Violation;
 /// The size of a value.
 const SIZE: u32 = 32 << 10;
 
-/// Narrows the links of the leader. Then a value is written at the leader, and one at each follower at the same time.
+/// Narrows the links of the leader. Then a value is written at the leader, and one at each follower
+/// at the same time.
 pub(super) fn the_leader_stays(
     world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
     rate: u32,
 ) -> Result<(), Violation> {
-    let is_simple = !has_preferences(world) && !world.has_quota() && world.setting.log_bytes >= 1 << 20;
+    let is_simple =
+        !has_preferences(world) && !world.has_quota() && world.setting.log_bytes >= 1 << 20;
     let Some((leader, _)) = leader_and_spare_follower(world, core).filter(|_| is_simple) else {
         return Ok(());
     };
@@ -37,12 +40,17 @@ pub(super) fn the_leader_stays(
         }
         must(world, "V15", within, "a large value does not cross narrow links", |world| {
             world.leader() != before
-                || writes.iter().all(|write| matches!(world.own_answer(*write), Some(Answer::Written(Ok(_)))))
+                || writes
+                    .iter()
+                    .all(|write| matches!(world.own_answer(*write), Some(Answer::Written(Ok(_)))))
         })?;
         if world.leader() != before {
             return Err(Violation::new(
                 "V15",
-                format!("{} stops leading, although its links carry {rate} bytes a second", name(leader)),
+                format!(
+                    "{} stops leading, although its links carry {rate} bytes a second",
+                    name(leader)
+                ),
             ));
         }
     }

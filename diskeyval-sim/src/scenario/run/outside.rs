@@ -1,4 +1,5 @@
-//! C3: while a majority is connected, a client outside the cluster soon finds a node that serves it.
+//! C3: while a majority is connected, a client outside the cluster soon finds a node that serves
+//! it.
 
 use core::time::Duration;
 
@@ -11,7 +12,8 @@ use crate::trace::observe::Violation;
 
 const KEY: &str = "outside";
 
-/// How long a client may stay with a node that cannot serve it, with the time to notice that and to dial the next one.
+/// How long a client may stay with a node that cannot serve it, with the time to notice that and to
+/// dial the next one.
 const PER_NODE: Duration = Duration::from_secs(6);
 
 /// How much longer than its timeout a watch may wait for the keys after a gap.
@@ -22,7 +24,8 @@ pub(super) fn time_to_be_served(others: usize, bounds: &Bounds) -> Duration {
     bounds.leader + bounds.request + PER_NODE * (1 + u32::try_from(others).unwrap_or(0))
 }
 
-/// Checks that every client has answered, and can write. Returns whether there are clients that can.
+/// Checks that every client has answered, and can write. Returns whether there are clients that
+/// can.
 pub(super) fn clients_go_on(
     world: &mut World<'_>,
     core: &[usize],
@@ -58,11 +61,13 @@ pub(super) fn clients_go_on(
     let within = time_to_be_served(world.setting.nodes - core.len(), bounds);
     for client in clients {
         let otherwise = format!("c{client} finds no node that serves it");
-        // A node whose connections flap may have a fast clock. As the leader, that node ends sessions early, and one write is unknown.
+        // A node whose connections flap may have a fast clock. As the leader, that node ends
+        // sessions early, and one write is unknown.
         for may_lose_session in [world.setting.rest == Rest::Flapping, false] {
             let ticket = world.ask_client_now(client, write(client), within * 2);
-            let is_written =
-                |world: &World<'_>| matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))));
+            let is_written = |world: &World<'_>| {
+                matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))))
+            };
             must(world, "C3", within, &otherwise, |world| {
                 is_written(world)
                     || may_lose_session && world.own_answer(ticket).is_some_and(has_lost_session)

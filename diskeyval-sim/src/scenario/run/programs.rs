@@ -1,4 +1,5 @@
-//! The end of a run with the program of a user. The store's own exercises are left out, and so are their keys.
+//! The end of a run with the program of a user. The store's own exercises are left out, and so are
+//! their keys.
 
 use core::time::Duration;
 
@@ -10,7 +11,11 @@ use crate::cluster::World;
 use crate::trace::observe::Violation;
 use crate::workload::procedures::ranges;
 
-pub(super) fn finish(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
+pub(super) fn finish(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     // This passes through the log like any write, and changes nothing.
     let write = || Request::Write(Command::delete("diskeyval-sim: no such key"));
     let end = world.now + bounds.leader;
@@ -37,9 +42,13 @@ pub(super) fn finish(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> 
         // The first write may find that its session has ended.
         for _ in 0..2 {
             let ticket = world.ask_client_now(client, write(), within * 2);
-            must(world, "C3", within, &format!("c{client} finds no node that serves it"), |world| {
-                world.own_answer(ticket).is_some()
-            })?;
+            must(
+                world,
+                "C3",
+                within,
+                &format!("c{client} finds no node that serves it"),
+                |world| world.own_answer(ticket).is_some(),
+            )?;
         }
     }
     wait_until_done(world)?;
@@ -80,13 +89,16 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
         return Ok(());
     }
     let waits = waits.map(|what| format!("waits for {what}, and "));
-    let (what, within) =
-        (format!("the program {}is not finished", waits.unwrap_or_default()), world.now.since(began));
+    let (what, within) = (
+        format!("the program {}is not finished", waits.unwrap_or_default()),
+        world.now.since(began),
+    );
     Err(match world.variants.is_of_user() {
         true => Violation::new(
             "P1",
             format!(
-                "{what} {within:?} after the faults; `Builder::patience` gives it longer. The nodes report: {}",
+                "{what} {within:?} after the faults; `Builder::patience` gives it longer. The \
+                 nodes report: {}",
                 explained(world)
             ),
         ),
@@ -94,10 +106,11 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
     })
 }
 
-/// P4: a cluster cannot make progress while its program keeps ending the nodes. That is no fault of the store.
+/// P4: a cluster cannot make progress while its program keeps ending the nodes. That is no fault of
+/// the store.
 pub(super) fn blame(world: &World<'_>, violation: Violation) -> Violation {
-    let is_of_progress =
-        world.variants.is_of_user() && ["V1", "V2", "V3", "V4", "C3", "A3", "A6"].contains(&violation.rule);
+    let is_of_progress = world.variants.is_of_user()
+        && ["V1", "V2", "V3", "V4", "C3", "A3", "A6"].contains(&violation.rule);
     if !is_of_progress || !world.program_ended_node_within(Duration::from_secs(15)) {
         return violation;
     }
@@ -105,7 +118,8 @@ pub(super) fn blame(world: &World<'_>, violation: Violation) -> Violation {
     Violation::new(
         "P4",
         format!(
-            "the cluster does not recover, while the program ends its nodes without a signal. {remedy}. ({violation})"
+            "the cluster does not recover, while the program ends its nodes without a signal. \
+             {remedy}. ({violation})"
         ),
     )
 }

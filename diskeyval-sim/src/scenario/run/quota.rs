@@ -1,4 +1,5 @@
-//! M2: a cluster at the least quota of its members refuses to grow, and goes on with everything else.
+//! M2: a cluster at the least quota of its members refuses to grow, and goes on with everything
+//! else.
 
 use diskeyval_core::{
     Answer, Command, Doubt, Error, KeyRange, LeaseId, Op, Read, Refusal, Request, Ticket, View,
@@ -27,28 +28,44 @@ const EXPIRING: &str = "expiring at the quota";
 const HANDLE: u64 = u64::MAX - 7;
 
 /// Deletes the keys of all loads, however full the state is.
-pub(super) fn make_room(world: &mut World<'_>, node: usize, bounds: &Bounds) -> Result<(), Violation> {
+pub(super) fn make_room(
+    world: &mut World<'_>,
+    node: usize,
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     let view = view(world, node, bounds)?;
-    let keys: Vec<_> = view.range(&KeyRange::prefix(LOAD_PREFIX)).map(|(key, _)| key.clone()).collect();
+    let keys: Vec<_> =
+        view.range(&KeyRange::prefix(LOAD_PREFIX)).map(|(key, _)| key.clone()).collect();
     for some in keys.chunks(AT_ONCE) {
         let delete = |key: &_| Request::Write(Command::Delete { key: Clone::clone(key) });
         let tickets: Vec<Ticket> =
             some.iter().map(|key| world.ask(node, delete(key), bounds.request * 2)).collect();
         let is_done = |world: &World<'_>| {
-            tickets.iter().all(|ticket| matches!(world.own_answer(*ticket), Some(Answer::Written(Ok(_)))))
+            tickets
+                .iter()
+                .all(|ticket| matches!(world.own_answer(*ticket), Some(Answer::Written(Ok(_)))))
         };
-        must(world, "M2", bounds.request, &format!("{} does not delete keys", name(node)), is_done)?;
+        must(
+            world,
+            "M2",
+            bounds.request,
+            &format!("{} does not delete keys", name(node)),
+            is_done,
+        )?;
     }
     Ok(())
 }
 
-/// Fills the state through any node. Then a job takes a lock and moves a key, a lease is renewed, a key expires, a member is replaced, and keys are deleted.
+/// Fills the state through any node. Then a job takes a lock and moves a key, a lease is renewed, a
+/// key expires, a member is replaced, and keys are deleted.
 pub(super) fn work_goes_on_at_the_quota(
     world: &mut World<'_>,
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
-    let Some(least) = core.iter().filter_map(|node| world.quota(*node)).min() else { return Ok(()) };
+    let Some(least) = core.iter().filter_map(|node| world.quota(*node)).min() else {
+        return Ok(());
+    };
     // A flapping node may take the leadership away, and a full log refuses writes, too.
     if world.setting.rest == Rest::Flapping || world.setting.log_bytes < 1 << 20 {
         return Ok(());
@@ -57,10 +74,15 @@ pub(super) fn work_goes_on_at_the_quota(
     let ttl = bounds.request * 2;
     let lease = match answer(world, node, Request::Lease { handle: HANDLE, ttl }, bounds)? {
         Answer::Leased(Ok(lease)) => {
-            let ops =
-                vec![Op::set(LEASED, world.new_value(0)).expires(lease), Op::set(EXPIRING, "").expires(ttl)];
-            matches!(answer(world, node, Request::Batch(ops.into()), bounds)?, Answer::Batched(Ok(_)))
-                .then_some(lease)
+            let ops = vec![
+                Op::set(LEASED, world.new_value(0)).expires(lease),
+                Op::set(EXPIRING, "").expires(ttl),
+            ];
+            matches!(
+                answer(world, node, Request::Batch(ops.into()), bounds)?,
+                Answer::Batched(Ok(_))
+            )
+            .then_some(lease)
         }
         _ => None,
     };
@@ -71,7 +93,10 @@ pub(super) fn work_goes_on_at_the_quota(
         world.run(world.now + ttl + bounds.request, |_| false)?;
         let view = view(world, node, bounds)?;
         if view.get(LEASED.as_bytes()).is_none() {
-            return Err(Violation::new("M2", format!("{} loses its lease at the quota", name(node))));
+            return Err(Violation::new(
+                "M2",
+                format!("{} loses its lease at the quota", name(node)),
+            ));
         }
         if view.get(EXPIRING.as_bytes()).is_some() {
             return Err(Violation::new("M2", "a key does not expire at the quota"));
@@ -83,12 +108,21 @@ pub(super) fn work_goes_on_at_the_quota(
 }
 
 /// Takes a lock, and moves a value to another key, as a job does that makes room.
-fn clean_up(world: &mut World<'_>, node: usize, lease: LeaseId, bounds: &Bounds) -> Result<(), Violation> {
-    let mut writes = vec![("lock", LockPlace::new(b"cleanup", lease).enter(&world.id(node), false))];
-    if let Some((key, found)) = view(world, node, bounds)?.range(&KeyRange::prefix(LOAD_PREFIX)).next() {
+fn clean_up(
+    world: &mut World<'_>,
+    node: usize,
+    lease: LeaseId,
+    bounds: &Bounds,
+) -> Result<(), Violation> {
+    let mut writes =
+        vec![("lock", LockPlace::new(b"cleanup", lease).enter(&world.id(node), false))];
+    if let Some((key, found)) =
+        view(world, node, bounds)?.range(&KeyRange::prefix(LOAD_PREFIX)).next()
+    {
         writes.push((
             "move",
-            [Op::delete(key.clone()), Op::set(LOAD_PREFIX, world.new_value(found.value.len()))].into(),
+            [Op::delete(key.clone()), Op::set(LOAD_PREFIX, world.new_value(found.value.len()))]
+                .into(),
         ));
     }
     for (what, batch) in writes {
@@ -103,21 +137,31 @@ fn clean_up(world: &mut World<'_>, node: usize, lease: LeaseId, bounds: &Bounds)
 }
 
 /// Adds keys until the smallest one is refused. None may take the state above the quota.
-fn fill(world: &mut World<'_>, node: usize, quota: usize, bounds: &Bounds) -> Result<(), Violation> {
+fn fill(
+    world: &mut World<'_>,
+    node: usize,
+    quota: usize,
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     let mut size = LARGEST;
     for key in FIRST_KEY.. {
-        let set = Command::Set { key: format!("{LOAD_PREFIX}{key}").into(), value: world.new_value(size) };
+        let set = Command::Set {
+            key: format!("{LOAD_PREFIX}{key}").into(),
+            value: world.new_value(size),
+        };
         let term = |world: &World<'_>| world.vitals(node).map(|vitals| vitals.term);
         let before = term(world);
         match answer(world, node, Request::Write(set), bounds)? {
             // A preferred leader has taken over between two attempts.
-            Answer::Written(Err(Error::Unknown(Doubt::RetryRefused { .. }))) if term(world) != before => {}
+            Answer::Written(Err(Error::Unknown(Doubt::RetryRefused { .. })))
+                if term(world) != before => {}
             Answer::Written(Ok(_)) => {
                 // The checkers compare this number with their model.
                 let bytes = world.engine(node).map_or(0, |engine| engine.status().state_bytes);
                 if bytes > quota {
                     let what = format!(
-                        "a new key takes the state to {bytes} bytes, but a member has a quota of {quota}"
+                        "a new key takes the state to {bytes} bytes, but a member has a quota of \
+                         {quota}"
                     );
                     return Err(Violation::new("M2", what));
                 }
@@ -136,13 +180,21 @@ fn fill(world: &mut World<'_>, node: usize, quota: usize, bounds: &Bounds) -> Re
     Ok(())
 }
 
-/// Lets a follower lose its disk, if the others can spare it. It needs all data, and two changes of the members.
-fn replace_a_follower(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
-    let Some((leader, follower)) = super::leader_and_spare_follower(world, core) else { return Ok(()) };
+/// Lets a follower lose its disk, if the others can spare it. It needs all data, and two changes of
+/// the members.
+fn replace_a_follower(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
+    let Some((leader, follower)) = super::leader_and_spare_follower(world, core) else {
+        return Ok(());
+    };
     world.take_down(follower, true);
     answer(world, leader, Request::Snapshot, bounds)?;
     world.start(follower);
-    let otherwise = format!("{} has lost its disk at the quota, and is not admitted", name(follower));
+    let otherwise =
+        format!("{} has lost its disk at the quota, and is not admitted", name(follower));
     must(world, "M2", super::RECONNECT + bounds.leader, &otherwise, |world| settled(world, core))
 }
 

@@ -1,4 +1,5 @@
-//! C6: a client can read many ranges of several pages at the same time. None of them has to begin again.
+//! C6: a client can read many ranges of several pages at the same time. None of them has to begin
+//! again.
 
 use diskeyval_core::{Answer, Batch, KeyRange, Op, Read, Request, Scan, Ticket};
 
@@ -55,7 +56,8 @@ pub(super) fn end_together(world: &mut World<'_>, bounds: &Bounds) -> Result<(),
                 _ if world.connections_of_client(client) != served => return Ok(()),
                 answer => {
                     let said = answer.as_ref().map(crate::workload::clients::tell);
-                    let what = format!("c{client} cannot read {SCANS} ranges at the same time: {said:?}");
+                    let what =
+                        format!("c{client} cannot read {SCANS} ranges at the same time: {said:?}");
                     return Err(Violation { rule: "C6", what });
                 }
             }

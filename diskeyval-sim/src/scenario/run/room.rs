@@ -1,6 +1,6 @@
-//! V10: while the disk of one node is full and a majority has space, writes at all other nodes succeed within
-//! a time limit. Mostly it is the disk of the leader, which has to transfer its leadership. The node with the
-//! full disk answers no write, since it would have to apply it first.
+//! V10: while the disk of one node is full and a majority has space, writes at all other nodes
+//! succeed within a time limit. Mostly it is the disk of the leader, which has to transfer its
+//! leadership. The node with the full disk answers no write, since it would have to apply it first.
 
 use core::time::Duration;
 
@@ -80,12 +80,19 @@ fn is_full(world: &World<'_>, node: usize) -> bool {
     world.engine(node).map(Engine::burden).is_some_and(|burden| burden.disk_full)
 }
 
-fn write(world: &mut World<'_>, node: usize, full: usize, bounds: &Bounds) -> Result<(), Violation> {
+fn write(
+    world: &mut World<'_>,
+    node: usize,
+    full: usize,
+    bounds: &Bounds,
+) -> Result<(), Violation> {
     let command = Command::Set { key: OWN_KEY.into(), value: vec![b'.'; LARGE].into() };
     let within = bounds.leader + bounds.request;
     let write = world.ask(node, Request::Write(command), within);
-    let otherwise = format!("{} accepts no write while the disk of {} is full", name(node), name(full));
-    let is_taken =
-        |world: &World<'_>| matches!(world.own_answer(write), Some(Answer::Written(Ok(Outcome::Set { .. }))));
+    let otherwise =
+        format!("{} accepts no write while the disk of {} is full", name(node), name(full));
+    let is_taken = |world: &World<'_>| {
+        matches!(world.own_answer(write), Some(Answer::Written(Ok(Outcome::Set { .. }))))
+    };
     must(world, "V10", within, &otherwise, is_taken)
 }

@@ -1,7 +1,9 @@
-//! V16: leadership leaves a machine that is narrow, starved or far, and calls at the other nodes succeed again.
+//! V16: leadership leaves a machine that is narrow, starved or far, and calls at the other nodes
+//! succeed again.
 //!
-//! V17: leadership stays if a follower or one route is bad, if all nodes are equally far, or if a preferred leader is only slow. If the load
-//! moves with the leader, the pauses between changes grow.
+//! V17: leadership stays if a follower or one route is bad, if all nodes are equally far, or if a
+//! preferred leader is only slow. If the load moves with the leader, the pauses between changes
+//! grow.
 
 use core::time::Duration;
 
@@ -15,8 +17,8 @@ use crate::trace::observe::Violation;
 /// The period of a CPU limit, and the time between two writes.
 const STEP: Duration = Duration::from_millis(100);
 
-/// The election timeouts within which a sick leader is replaced: 15 s by default. Some round trips to a starved leader are fast, so that
-/// takes longer. Its calls do not fail meanwhile.
+/// The election timeouts within which a sick leader is replaced: 15 s by default. Some round trips
+/// to a starved leader are fast, so that takes longer. Its calls do not fail meanwhile.
 const TIMEOUTS: u32 = 50;
 const TIMEOUTS_IF_STARVED: u32 = 200;
 
@@ -34,7 +36,8 @@ pub(super) struct Sickness {
 fn begin(world: &mut World<'_>, core: &[usize]) -> Result<Option<(usize, usize)>, Violation> {
     let highest = core.iter().map(|node| world.variants.priority_of(*node)).max();
     let is_calm = |world: &World<'_>| {
-        settled(world, core) && world.leader().map(|(node, _)| world.variants.priority_of(node)) == highest
+        settled(world, core)
+            && world.leader().map(|(node, _)| world.variants.priority_of(node)) == highest
     };
     let is_simple =
         world.run(world.now + world.setting.election_timeout * 100, is_calm)? && !world.has_quota();
@@ -49,14 +52,18 @@ pub(super) fn one_is_sick(
     Sickness { delay, rate, starved }: Sickness,
 ) -> Result<(), Violation> {
     let Some((leader, follower)) = begin(world, core)? else { return Ok(()) };
-    let (before, sick, is_narrow) = (world.leader(), if leads { leader } else { follower }, rate <= NARROW);
+    let (before, sick, is_narrow) =
+        (world.leader(), if leads { leader } else { follower }, rate <= NARROW);
     let healthy: Vec<usize> = core.iter().copied().filter(|node| *node != sick).collect();
-    let is_preferred =
-        healthy.iter().all(|node| world.variants.priority_of(*node) < world.variants.priority_of(sick));
-    let within = world.setting.election_timeout * if starved { TIMEOUTS_IF_STARVED } else { TIMEOUTS };
+    let is_preferred = healthy
+        .iter()
+        .all(|node| world.variants.priority_of(*node) < world.variants.priority_of(sick));
+    let within =
+        world.setting.election_timeout * if starved { TIMEOUTS_IF_STARVED } else { TIMEOUTS };
     world.move_away(sick, delay, rate);
     let end = world.now + within;
-    // Each simulated connection has its own queue, so the writes of one node would fill only its own.
+    // Each simulated connection has its own queue, so the writes of one node would fill only its
+    // own.
     let mut writers = healthy.iter().cycle();
     while let Some(writer) = writers.next().filter(|_| world.now < end) {
         if starved {
@@ -109,7 +116,11 @@ pub(super) fn all_links_are_bad(
     while world.now < end {
         open.retain(|write| world.own_answer(*write).is_none());
         while open.len() < 4 {
-            open.push(world.write_value(writer, 0, if rate <= NARROW { rate as usize / 10 } else { 0 }));
+            open.push(world.write_value(
+                writer,
+                0,
+                if rate <= NARROW { rate as usize / 10 } else { 0 },
+            ));
         }
         world.run(world.now + STEP / 2, |_| false)?;
         if let Some(leader) = world.leader() {
@@ -118,11 +129,14 @@ pub(super) fn all_links_are_bad(
         }
     }
     // Each leader stays four times as long as the one before: five changes in an hour, by default.
-    let fit = (0..8).filter(|nth| world.setting.election_timeout * 20 * 4_u32.pow(*nth) <= lasting).count();
+    let fit = (0..8)
+        .filter(|nth| world.setting.election_timeout * 20 * 4_u32.pow(*nth) <= lasting)
+        .count();
     let most = if rate <= NARROW { fit } else { 0 };
     if changes > most {
         let what = format!(
-            "all links are equally bad, and the leader changes {changes} times in {lasting:?}; the limit is {most}"
+            "all links are equally bad, and the leader changes {changes} times in {lasting:?}; \
+             the limit is {most}"
         );
         return Err(Violation::new("V17", what));
     }

@@ -1,4 +1,5 @@
-//! M3: small entries that change a large value make a snapshot due, so a restart has little to replay. M1 checks their turns.
+//! M3: small entries that change a large value make a snapshot due, so a restart has little to
+//! replay. M1 checks their turns.
 
 use diskeyval_core::{Answer, Expiry, Op, Request};
 
@@ -26,7 +27,8 @@ pub(super) fn make_a_snapshot_due(
     {
         return Ok(());
     }
-    let snapshots = |world: &World<'_>| world.engine(node).map(|engine| engine.metrics().snapshots_taken);
+    let snapshots =
+        |world: &World<'_>| world.engine(node).map(|engine| engine.metrics().snapshots_taken);
     let before = snapshots(world);
     let changes = vec![Request::Batch(Op::expire(OWN_KEY, Expiry::Never).into()); writes as usize];
     // A snapshot also has sessions and members.
@@ -36,7 +38,8 @@ pub(super) fn make_a_snapshot_due(
         && !world.setting.memory
         && touched > MOST_TOUCHED * world.setting.compact_every.max(state)
     {
-        let otherwise = format!("{} has touched {touched} bytes, and takes no snapshot", name(node));
+        let otherwise =
+            format!("{} has touched {touched} bytes, and takes no snapshot", name(node));
         must(world, "M3", bounds.request, &otherwise, |world| snapshots(world) > before)?;
         world.coverage.count("run: small changes of a large value have caused a snapshot");
     }

@@ -1,5 +1,5 @@
-//! V18: the log never fills a volume that holds two snapshots, two segments and the reserve. That takes at most one snapshot for each
-//! segment. A smaller volume is a problem before it is full.
+//! V18: the log never fills a volume that holds two snapshots, two segments and the reserve. That
+//! takes at most one snapshot for each segment. A smaller volume is a problem before it is full.
 
 use diskeyval_core::{Answer, Engine, Metrics, Request};
 
@@ -22,13 +22,15 @@ pub(super) fn writes_go_on(
     tenths: u32,
 ) -> Result<(), Violation> {
     let segment = world.setting.compact_every / 4;
-    let is_simple = !world.setting.memory && !world.has_quota() && (80 << 10..=1 << 20).contains(&segment);
+    let is_simple =
+        !world.setting.memory && !world.has_quota() && (80 << 10..=1 << 20).contains(&segment);
     let Some((leader, _)) = leader_and_spare_follower(world, core).filter(|_| is_simple) else {
         return Ok(());
     };
     (0..keys as usize).try_for_each(|key| write(world, core, bounds, key))?;
     converge(world, core, bounds)?;
-    let snapshot = world.engine(leader).map_or(0, |engine| engine.status().state_bytes as u64) + (16 << 10);
+    let snapshot =
+        world.engine(leader).map_or(0, |engine| engine.status().state_bytes as u64) + (16 << 10);
     let volume = 2 * snapshot + segment * u64::from(tenths) / 10;
     // The files shrink before the volumes do.
     for node in core {
@@ -37,7 +39,8 @@ pub(super) fn writes_go_on(
     }
     world.run(world.now + bounds.request, |_| false)?;
     core.iter().for_each(|node| world.set_volume(*node, volume));
-    let metrics = |world: &World<'_>| world.engine(leader).map_or_else(Metrics::default, Engine::metrics);
+    let metrics =
+        |world: &World<'_>| world.engine(leader).map_or_else(Metrics::default, Engine::metrics);
     let before = metrics(world).snapshots_taken;
     // A flush takes whole blocks.
     for (_, key) in (0..SEGMENTS * segment / (8 << 10)).zip((0..keys as usize).cycle()) {
@@ -50,27 +53,45 @@ pub(super) fn writes_go_on(
             format!("{} writes {taken} snapshots for {SEGMENTS} segments", name(leader)),
         ));
     }
-    for (bytes, warns) in [(2 * u64::from(keys) * SIZE as u64 + segment * 5 / 2, true), (u64::MAX, false)] {
+    for (bytes, warns) in
+        [(2 * u64::from(keys) * SIZE as u64 + segment * 5 / 2, true), (u64::MAX, false)]
+    {
         core.iter().for_each(|node| world.set_volume(*node, bytes));
-        must(world, "V18", bounds.request, "the status is wrong about the size of a volume", |world| {
-            world
-                .engine(leader)
-                .and_then(|engine| engine.status().trouble)
-                .is_some_and(|it| it.contains("too small"))
-                == warns
-        })?;
+        must(
+            world,
+            "V18",
+            bounds.request,
+            "the status is wrong about the size of a volume",
+            |world| {
+                world
+                    .engine(leader)
+                    .and_then(|engine| engine.status().trouble)
+                    .is_some_and(|it| it.contains("too small"))
+                    == warns
+            },
+        )?;
     }
     world.coverage.count("run: the log has fitted a small volume");
     Ok(())
 }
 
-fn write(world: &mut World<'_>, core: &[usize], bounds: &Bounds, key: usize) -> Result<(), Violation> {
+fn write(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+    key: usize,
+) -> Result<(), Violation> {
     let write = world.write_value(core[0], key, SIZE);
     must(world, "V18", bounds.request, "a write on small volumes does not succeed", |world| {
         matches!(world.own_answer(write), Some(Answer::Written(Ok(_))))
     })?;
-    match core.iter().find(|node| world.engine(**node).is_some_and(|engine| engine.burden().disk_full)) {
-        Some(full) => Err(Violation::new("V18", format!("the log of {} has filled its volume", name(*full)))),
+    match core
+        .iter()
+        .find(|node| world.engine(**node).is_some_and(|engine| engine.burden().disk_full))
+    {
+        Some(full) => {
+            Err(Violation::new("V18", format!("the log of {} has filled its volume", name(*full))))
+        }
         None => Ok(()),
     }
 }

@@ -1,7 +1,7 @@
 //! Keeps the run of a seed cheap.
 //!
-//! Most mutants die in the first ten simulated seconds, and a run that goes on mostly repeats its faults. So a hunt finds more in
-//! the same time if its runs are short.
+//! Most mutants die in the first ten simulated seconds, and a run that goes on mostly repeats its
+//! faults. So a hunt finds more in the same time if its runs are short.
 
 use core::time::Duration;
 
@@ -16,13 +16,16 @@ const LONGEST: Duration = Duration::from_millis(12_500);
 /// Between the two, the fault phase ends when its requests times its nodes reach this number.
 const WORK: usize = 3_000;
 
-/// One plan in so many keeps its length, for what takes long: a full log, a node that lags for a long time.
+/// One plan in so many keeps its length, for what takes long: a full log, a node that lags for a
+/// long time.
 const UNCUT: u64 = 16;
 
-/// The most leases that a node or a client holds. Each is renewed all the time, which soon makes most of the messages of a run.
+/// The most leases that a node or a client holds. Each is renewed all the time, which soon makes
+/// most of the messages of a run.
 const LEASES: u32 = 2;
 
-/// Ends the fault phase of a plan early, if it is long or has much work. What happens until then stays the same.
+/// Ends the fault phase of a plan early, if it is long or has much work. What happens until then
+/// stays the same.
 pub(super) fn shorten(plan: &mut Plan) {
     // The lowest digits select variants of a run.
     if (plan.setting.noise / 30).is_multiple_of(UNCUT) {
@@ -32,7 +35,9 @@ pub(super) fn shorten(plan: &mut Plan) {
     let end = match plan.setting.has_programs() {
         // Programs make their requests themselves, several times as many.
         true => SHORTEST,
-        false => asks.nth(WORK / plan.setting.nodes).map_or(LONGEST, |deed| deed.at.clamp(SHORTEST, LONGEST)),
+        false => asks
+            .nth(WORK / plan.setting.nodes)
+            .map_or(LONGEST, |deed| deed.at.clamp(SHORTEST, LONGEST)),
     };
     plan.setting.hostile = plan.setting.hostile.min(end);
     plan.deeds.retain(|deed| deed.at < end);
@@ -43,7 +48,9 @@ pub(super) fn limit_leases(plan: &mut Plan) {
     let mut held: SmallMap<u64, u32> = SmallMap::new();
     for deed in &mut plan.deeds {
         let What::Ask(ask) = &mut deed.what else { continue };
-        let leases = held.entry(if ask.client < OUTSIDE { ask.node as u64 } else { ask.client }).or_default();
+        let leases = held
+            .entry(if ask.client < OUTSIDE { ask.node as u64 } else { ask.client })
+            .or_default();
         if ask.request == Request::Lease && *leases == LEASES {
             ask.request = Request::EndLease;
         }
@@ -78,10 +85,12 @@ mod tests {
 
     #[test]
     fn each_holder_has_its_own_limit_of_leases() {
-        let lease =
-            |client: u64, node: u64| format!("at 1s client {client} asks n{node} lease k0 within 1s\n");
+        let lease = |client: u64, node: u64| {
+            format!("at 1s client {client} asks n{node} lease k0 within 1s\n")
+        };
         let lines =
-            [lease(1, 1), lease(2, 1), lease(1, 2), lease(OUTSIDE, 1), lease(3, 1), lease(1, 1)].concat();
+            [lease(1, 1), lease(2, 1), lease(1, 2), lease(OUTSIDE, 1), lease(3, 1), lease(1, 1)]
+                .concat();
         let mut plan = Plan::parse(&format!("diskeyval schedule 1\n{lines}")).expect("a schedule");
         limit_leases(&mut plan);
         let ends = plan.deeds.iter().map(|deed| deed.to_string().contains("end-lease"));

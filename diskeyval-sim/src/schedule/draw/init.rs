@@ -27,13 +27,17 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let has_discovery = choices.chance(2, 3);
     let nodes = wishes.nodes.unwrap_or_else(|| *choices.pick(&[3, 3, 3, 4, 5]));
     let mut setting = draw_setting(choices, wishes, nodes);
-    let mut deeds = vec![ExtraSetting::Init { backups: has_discovery && choices.chance(1, 2) }.deed()];
+    let mut deeds =
+        vec![ExtraSetting::Init { backups: has_discovery && choices.chance(1, 2) }.deed()];
     if has_discovery {
         let (replicas, after) = (u32::try_from(nodes).expect("few"), *choices.pick(&[0, 0, 1, 2]));
         let haste = *choices.pick(&[1, 3, 3]);
-        deeds.push(ExtraSetting::Discovery { scenario: Scenario::Init, replicas, haste, after }.deed());
+        deeds.push(
+            ExtraSetting::Discovery { scenario: Scenario::Init, replicas, haste, after }.deed(),
+        );
     } else {
-        setting = Setting { nodes, core: (0..nodes).collect(), memory: choices.chance(1, 4), ..setting };
+        setting =
+            Setting { nodes, core: (0..nodes).collect(), memory: choices.chance(1, 4), ..setting };
     }
     draw_asks(choices, &setting, &mut deeds);
     let faults = wishes

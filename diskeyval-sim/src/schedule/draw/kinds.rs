@@ -1,11 +1,13 @@
-//! The names of the kinds of runs. Each kind has a range of seeds, so people write `discovery:7` in place of a number of 19 digits.
+//! The names of the kinds of runs. Each kind has a range of seeds, so people write `discovery:7` in
+//! place of a number of 19 digits.
 
 use core::fmt;
 use core::ops::Range;
 use core::str::FromStr;
 
 use super::{
-    FIRST_UNDER_LOAD, FIRST_WITH_PROGRAMS, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES, WITH_STOPS,
+    FIRST_UNDER_LOAD, FIRST_WITH_PROGRAMS, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES,
+    WITH_STOPS,
 };
 
 /// The name and the seeds of each kind of run.
@@ -25,14 +27,16 @@ pub const KINDS: [(&str, Range<u64>); 8] = [
 pub struct Seed(pub u64);
 
 impl Seed {
-    /// Returns the name of its kind, unless it is written as a plain number, and its number within that kind.
+    /// Returns the name of its kind, unless it is written as a plain number, and its number within
+    /// that kind.
     pub fn split(self) -> (Option<&'static str>, u64) {
         let named = KINDS.into_iter().skip(1).find(|(_, seeds)| seeds.contains(&self.0));
         named.map_or((None, self.0), |(name, seeds)| (Some(name), self.0 - seeds.start))
     }
 }
 
-/// Splits `KIND:REST` into the seeds of that kind and the rest. Without a kind, numbers count from 0 through all kinds.
+/// Splits `KIND:REST` into the seeds of that kind and the rest. Without a kind, numbers count from
+/// 0 through all kinds.
 ///
 /// # Errors
 /// There is no such kind. The text lists those that exist.
@@ -40,7 +44,10 @@ pub fn split_kind(text: &str) -> Result<(Range<u64>, &str), String> {
     let Some((kind, rest)) = text.split_once(':') else { return Ok((0..u64::MAX, text)) };
     match KINDS.into_iter().find(|(name, _)| *name == kind) {
         Some((_, seeds)) => Ok((seeds, rest)),
-        None => Err(format!("{kind:?} is no kind of run: use {}", KINDS.map(|(name, _)| name).join(", "))),
+        None => Err(format!(
+            "{kind:?} is no kind of run: use {}",
+            KINDS.map(|(name, _)| name).join(", ")
+        )),
     }
 }
 
@@ -54,7 +61,10 @@ impl FromStr for Seed {
         let (mut seeds, number) = split_kind(text)?;
         number.parse().ok().and_then(|number| seeds.nth(number)).map(Seed).ok_or_else(|| {
             let most = u64::MAX;
-            format!("{text:?} is not a seed: use a whole number from 0 to {most}, or for example discovery:7")
+            format!(
+                "{text:?} is not a seed: use a whole number from 0 to {most}, or for example \
+                 discovery:7"
+            )
         })
     }
 }

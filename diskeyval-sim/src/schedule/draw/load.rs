@@ -1,7 +1,8 @@
-//! Draws runs at the limits of a cluster: large values, far links, more writes than it can take, small quotas, and masses of
-//! short-lived keys.
+//! Draws runs at the limits of a cluster: large values, far links, more writes than it can take,
+//! small quotas, and masses of short-lived keys.
 //!
-//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they are.
+//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they
+//! are.
 
 use core::time::Duration;
 
@@ -12,7 +13,9 @@ use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::BUDGET;
 use crate::schedule::plan::KEYS_OF_A_TICK;
 use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Group};
-use crate::schedule::plan::{Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What};
+use crate::schedule::plan::{
+    Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What,
+};
 
 /// The length of the fault phase. The load makes up for it.
 const HOSTILE: Duration = Duration::from_secs(4);
@@ -50,7 +53,8 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         // Other faults leave files of which a node knows nothing, or uneven clocks.
         faults: wishes.faults.clone().or((theme == Theme::Machines).then(|| vec![Fault::Crash])),
     };
-    let mut setting = Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
+    let mut setting =
+        Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
     let mut deeds = Vec::new();
     match theme {
         Theme::Overload => {
@@ -61,7 +65,8 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         Theme::Regions => {
             keep_all_nodes(&mut setting);
             // A round trip takes several heartbeats, and a tenth of the election timeout at most.
-            let (Setting { log_bytes, disk, .. }, longest) = (Setting::plain(nodes), millis(choices, 15, 49));
+            let (Setting { log_bytes, disk, .. }, longest) =
+                (Setting::plain(nodes), millis(choices, 15, 49));
             let (election_timeout, heartbeat) = (Duration::from_secs(1), millis(choices, 15, 50));
             let delay = (longest * between(choices, 5, 10) / 10, longest);
             setting = Setting { election_timeout, heartbeat, delay, disk, log_bytes, ..setting };
@@ -118,10 +123,18 @@ fn draw_machines(choices: &mut Choices<'_>) -> ExtraSetting {
     let leads = choices.chance(3, 4);
     match choices.below(10) {
         0..=2 => ExtraSetting::SickMachine { leads, delay, rate, starved: false },
-        3 => ExtraSetting::SickMachine { leads, delay: Duration::ZERO, rate: u32::MAX, starved: true },
+        3 => ExtraSetting::SickMachine {
+            leads,
+            delay: Duration::ZERO,
+            rate: u32::MAX,
+            starved: true,
+        },
         4 | 5 => ExtraSetting::BadLinks { delay, rate, seconds: between(choices, 15, 45) },
         6 => ExtraSetting::BadRoute { delay: far * 2 },
-        _ => ExtraSetting::SmallVolumes { keys: between(choices, 1, 30), tenths: between(choices, 27, 60) },
+        _ => ExtraSetting::SmallVolumes {
+            keys: between(choices, 1, 30),
+            tenths: between(choices, 27, 60),
+        },
     }
 }
 
@@ -130,12 +143,14 @@ fn draw_quotas(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Dee
     let (all, bytes) = ((1 << setting.nodes) - 1, between(choices, LEAST_QUOTA, 4 * LEAST_QUOTA));
     deeds.push(ExtraSetting::Quota { group: Group(all), bytes }.deed());
     if choices.chance(1, 2) {
-        let (group, bytes) = (Group(between(choices, 1, all)), between(choices, LEAST_QUOTA, bytes));
+        let (group, bytes) =
+            (Group(between(choices, 1, all)), between(choices, LEAST_QUOTA, bytes));
         deeds.push(ExtraSetting::Quota { group, bytes }.deed());
     }
 }
 
-/// Keeps the values of the standard clients small. The recovery phase deletes only the keys of the load.
+/// Keeps the values of the standard clients small. The recovery phase deletes only the keys of the
+/// load.
 fn leave_room(plan: &mut Plan) {
     for deed in &mut plan.deeds {
         if let What::Ask(Ask { request: Request::SetLarge(size), .. }) = &mut deed.what {
@@ -146,10 +161,12 @@ fn leave_room(plan: &mut Plan) {
 
 /// Lets all nodes be members, and work in the recovery phase.
 fn keep_all_nodes(setting: &mut Setting) {
-    (setting.core, setting.rest, setting.reshape) = ((0..setting.nodes).collect(), Rest::Fine, None);
+    (setting.core, setting.rest, setting.reshape) =
+        ((0..setting.nodes).collect(), Rest::Fine, None);
 }
 
-/// Draws a load. Meanwhile, links are far, a disk is slow, or a node starts again, empty or far behind.
+/// Draws a load. Meanwhile, links are far, a disk is slow, or a node starts again, empty or far
+/// behind.
 fn draw_overload(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
@@ -165,7 +182,8 @@ fn draw_overload(
         return;
     }
     for _ in 0..choices.between(1, 3) {
-        let (at, one) = (begin + lasting * between(choices, 0, 7) / 10, draw_target(choices, setting));
+        let (at, one) =
+            (begin + lasting * between(choices, 0, 7) / 10, draw_target(choices, setting));
         let lasting = millis(choices, 300, 2_000);
         let may_wipe = setting.reshape.is_none_or(|reshape| reshape.least > 2);
         let fault = match choices.below(6) {
@@ -179,11 +197,15 @@ fn draw_overload(
             }
         };
         let (nodes, strength) = (Targets { one, other: one, group: 0 }, choices.below(1 << 16));
-        deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+        deeds.push(Deed {
+            at,
+            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+        });
     }
 }
 
-/// Draws more short-lived keys than one entry lets expire, and a lease and a short-lived key after them.
+/// Draws more short-lived keys than one entry lets expire, and a lease and a short-lived key after
+/// them.
 fn draw_burst(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
     let at = setting.hostile * between(choices, 3, 8) / 10;
     let burst = ExtraFault::Burst { keys: KEYS_OF_A_TICK + between(choices, 1, 900) };

@@ -1,7 +1,7 @@
 //! Scenarios for errors that need several things within a few milliseconds.
 //!
-//! Few runs have one. They are drawn from a random stream of their own, so that the other runs stay the same when a scenario
-//! changes.
+//! Few runs have one. They are drawn from a random stream of their own, so that the other runs stay
+//! the same when a scenario changes.
 
 mod failovers;
 mod shared_commits;
@@ -20,12 +20,14 @@ use crate::schedule::plan::{
 /// Separates this stream from the others that begin with the same number.
 const STREAM: u64 = 0x6d_6f_6d_65_6e_74;
 
-/// Draws at most one scenario, and perhaps one about failovers and one about shared commits, if the settings allow it.
+/// Draws at most one scenario, and perhaps one about failovers and one about shared commits, if the
+/// settings allow it.
 pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
     if wishes.faults.is_some() || setting.nodes < 3 {
         return;
     }
-    let forces = |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
+    let forces =
+        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
     let may_be_replaced = setting.doomed || setting.ruin || deeds.iter().any(forces);
     let choices = Choices::from_seed(setting.noise ^ STREAM);
     let mut script = Script { choices, setting, deeds };
@@ -37,7 +39,11 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
             script.restart_a_voter_without_a_log()
         }
         0..=2 if reshape.is_some_and(|reshape| reshape.spare > 0) => script.add_an_older_learner(),
-        0..=11 if reshape.is_some() && setting.founders() > 3 && setting.compact_every <= 256 << 10 => {
+        0..=11
+            if reshape.is_some()
+                && setting.founders() > 3
+                && setting.compact_every <= 256 << 10 =>
+        {
             script.hold_half_a_change()
         }
         3..=15 if reshape.is_some_and(|reshape| reshape.least == 1) && setting.founders() > 2 => {
@@ -87,7 +93,10 @@ impl Script<'_> {
             Target::Leader | Target::Candidate | Target::Follower => 0,
         };
         let nodes = Targets { one, other, group };
-        self.deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+        self.deeds.push(Deed {
+            at,
+            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+        });
     }
 
     fn ask(&mut self, at: Duration, client: u64, node: usize, request: Request, budget: Duration) {
@@ -117,8 +126,9 @@ impl Script<'_> {
         (self.setting.delay.1 + self.setting.disk.1) * 2
     }
 
-    /// While the cluster bootstraps, the disk of a voter stalls after its vote is durable. It confirms rounds of the leader, and
-    /// restarts without any entry. Another node, which has lost the leader, asks for its vote.
+    /// While the cluster bootstraps, the disk of a voter stalls after its vote is durable. It
+    /// confirms rounds of the leader, and restarts without any entry. Another node, which has lost
+    /// the leader, asks for its vote.
     fn restart_a_voter_without_a_log(&mut self) {
         let timeout = self.setting.election_timeout;
         let voter = self.choices.place(self.setting.nodes);
@@ -152,8 +162,10 @@ impl Script<'_> {
         // This strength adds a learner with its address.
         self.fault(added, Fault::Reshape, Target::Leader, learner, second * 2, 8);
         for _ in 0..self.choices.between(1, 6) {
-            let (at, node) =
-                (added + self.span(Duration::ZERO, second * 2), self.choices.place(self.setting.nodes));
+            let (at, node) = (
+                added + self.span(Duration::ZERO, second * 2),
+                self.choices.place(self.setting.nodes),
+            );
             self.ask_for(at, 1, node, BATCHED_KEYS, Request::Batch, second);
         }
     }
@@ -166,13 +178,17 @@ impl Script<'_> {
     /// Asks a node to make these the voters.
     fn reconfigure(&mut self, at: Duration, asked: Target, group: u64) {
         let nodes = Targets { one: asked, other: asked, group };
-        let change =
-            Disturbance { fault: Fault::Reshape, nodes, lasting: Duration::from_secs(3), strength: 0 };
+        let change = Disturbance {
+            fault: Fault::Reshape,
+            nodes,
+            lasting: Duration::from_secs(3),
+            strength: 0,
+        };
         self.deeds.push(Deed { at, what: What::Disturb(change) });
     }
 
-    /// A voter is removed while another one is down. The disks stall between the two steps of the change, the leader writes a
-    /// snapshot, and the node that was down gets that.
+    /// A voter is removed while another one is down. The disks stall between the two steps of the
+    /// change, the leader writes a snapshot, and the node that was down gets that.
     fn hold_half_a_change(&mut self) {
         let (timeout, founders) = (self.setting.election_timeout, self.setting.founders());
         let first = self.choices.place(founders);
@@ -198,10 +214,12 @@ impl Script<'_> {
         self.fault(begun + late * 15 / 4, Fault::Snapshot, to, to, Duration::ZERO, 0);
     }
 
-    /// A leader begins to make one node the only voter, and crashes. The messages of that node take longer than an election timeout:
-    /// it helps to elect the next leader, which then loses it before it acknowledges anything.
+    /// A leader begins to make one node the only voter, and crashes. The messages of that node take
+    /// longer than an election timeout: it helps to elect the next leader, which then loses it
+    /// before it acknowledges anything.
     fn inherit_half_a_change(&mut self) {
-        let (timeout, only) = (self.setting.election_timeout, self.choices.place(self.setting.founders()));
+        let (timeout, only) =
+            (self.setting.election_timeout, self.choices.place(self.setting.founders()));
         let at = timeout * 3 + self.span(Duration::from_millis(500), Duration::from_secs(1));
         self.keep_peace(at + timeout * 10);
         let late = micros(self.span(timeout * 33 / 32, timeout * 9 / 8)) / 1_000;
@@ -219,24 +237,41 @@ impl Script<'_> {
         );
     }
 
-    /// Leadership is transferred to a node whose vote requests are delayed. They arrive with those of its next election, for which
-    /// there is no transfer, just after the voters have confirmed a round of the leader.
+    /// Leadership is transferred to a node whose vote requests are delayed. They arrive with those
+    /// of its next election, for which there is no transfer, just after the voters have confirmed a
+    /// round of the leader.
     fn hand_over_too_late(&mut self) {
         let (timeout, second) = (self.setting.election_timeout, Duration::from_secs(1));
         let mut at = timeout * 3 + self.span(second / 2, second);
         while at < self.setting.hostile {
-            let (place, held) =
-                (self.choices.place(self.setting.nodes), self.span(timeout * 17 / 8, timeout * 5 / 2));
+            let (place, held) = (
+                self.choices.place(self.setting.nodes),
+                self.span(timeout * 17 / 8, timeout * 5 / 2),
+            );
             let next = Target::Node(place);
             self.fault(at, Fault::Mute, next, next, held, 0);
-            self.fault(at + Duration::from_millis(1), Fault::Transfer, Target::Leader, next, second, 1);
-            self.ask(at + held - timeout / 4, 1, (place + 1) % self.setting.nodes, Request::Get, second);
+            self.fault(
+                at + Duration::from_millis(1),
+                Fault::Transfer,
+                Target::Leader,
+                next,
+                second,
+                1,
+            );
+            self.ask(
+                at + held - timeout / 4,
+                1,
+                (place + 1) % self.setting.nodes,
+                Request::Get,
+                second,
+            );
             at += timeout * 8;
         }
     }
 
-    /// The confirmations of a round are late, and meanwhile another node takes over and commits a write. A follower that has not
-    /// heard of that node yet asks the former leader for a read index.
+    /// The confirmations of a round are late, and meanwhile another node takes over and commits a
+    /// write. A follower that has not heard of that node yet asks the former leader for a read
+    /// index.
     fn read_during_a_late_round(&mut self) {
         let (timeout, founders) = (self.setting.election_timeout, self.setting.founders());
         let (trip, second) = (self.trip(), Duration::from_secs(1));
@@ -248,10 +283,19 @@ impl Script<'_> {
             self.fault(at, Fault::Transfer, Target::Leader, former, second, 1);
             at += trip * 4 + timeout;
             let late = self.span(timeout / 4, timeout / 2).min(Duration::from_millis(190));
-            for voter in (0..founders).filter(|node| ![leader, reader].contains(node)).map(Target::Node) {
+            for voter in
+                (0..founders).filter(|node| ![leader, reader].contains(node)).map(Target::Node)
+            {
                 self.fault(at, Fault::SlowLink, voter, former, timeout, micros(late) / 1_000);
             }
-            self.fault(at, Fault::SlowLink, later, Target::Node(reader), timeout, micros(late) / 500);
+            self.fault(
+                at,
+                Fault::SlowLink,
+                later,
+                Target::Node(reader),
+                timeout,
+                micros(late) / 500,
+            );
             self.ask_for(at + Duration::from_micros(10), 1, leader, 0, Request::Get, second);
             self.fault(at + trip / 2, Fault::Transfer, Target::Leader, later, second, 1);
             self.ask_for(at + trip, 2, next, 0, Request::Set, second);
@@ -260,24 +304,30 @@ impl Script<'_> {
         }
     }
 
-    /// A sector of a log that has grown for a while is lost, and its node restarts before it has noticed that.
+    /// A sector of a log that has grown for a while is lost, and its node restarts before it has
+    /// noticed that.
     fn damage_logs(&mut self) {
         let mut at = self.span(Duration::from_secs(2), Duration::from_secs(4));
         while at < self.setting.hostile {
-            let (node, odd) =
-                (Target::Node(self.choices.place(self.setting.nodes)), self.choices.below(1 << 16) | 1);
+            let (node, odd) = (
+                Target::Node(self.choices.place(self.setting.nodes)),
+                self.choices.below(1 << 16) | 1,
+            );
             self.fault(at, Fault::ZeroedSector, node, node, Duration::from_millis(1), odd);
             at += self.span(Duration::from_secs(1), Duration::from_secs(2));
         }
     }
 
-    /// A candidate loses its disk while the votes for it wait for theirs. Its next process connects before they are sent.
+    /// A candidate loses its disk while the votes for it wait for theirs. Its next process connects
+    /// before they are sent.
     fn replace_candidates(&mut self) {
         let (trip, timeout) = (self.trip(), self.setting.election_timeout);
         let mut at = self.span(Duration::from_secs(2), Duration::from_secs(3));
         while at < self.setting.hostile {
-            let (place, stall) =
-                (self.choices.place(self.setting.nodes), trip * 8 + self.span(timeout / 2, timeout * 2));
+            let (place, stall) = (
+                self.choices.place(self.setting.nodes),
+                trip * 8 + self.span(timeout / 2, timeout * 2),
+            );
             for voter in (0..self.setting.nodes).filter(|node| *node != place).map(Target::Node) {
                 self.fault(at, Fault::StalledDisk, voter, voter, stall, 0);
             }
@@ -289,20 +339,22 @@ impl Script<'_> {
         }
     }
 
-    /// Sends writes that reach the leader only after their time is over. Meanwhile another node leads for a moment, and takes a
-    /// later write. Then the former leader leads again.
+    /// Sends writes that reach the leader only after their time is over. Meanwhile another node
+    /// leads for a moment, and takes a later write. Then the former leader leads again.
     fn let_leadership_return(&mut self) {
         let trip = self.trip();
         let mut at = self.span(Duration::from_secs(2), Duration::from_secs(4));
         while at < self.setting.hostile {
             let asked = self.choices.place(self.setting.nodes);
-            let leader = (asked + 1 + self.choices.place(self.setting.nodes - 1)) % self.setting.nodes;
+            let leader =
+                (asked + 1 + self.choices.place(self.setting.nodes - 1)) % self.setting.nodes;
             let [one, to] = [asked, leader].map(Target::Node);
             let others: Vec<usize> =
                 (0..self.setting.nodes).filter(|node| ![asked, leader].contains(node)).collect();
             let next = Target::Node(*self.choices.pick(&others));
             let client = asked as u64 + 1;
-            let (short, long) = (Duration::from_millis(self.choices.between(5, 80)), Duration::from_secs(2));
+            let (short, long) =
+                (Duration::from_millis(self.choices.between(5, 80)), Duration::from_secs(2));
             let second = Duration::from_secs(1);
             self.fault(at, Fault::Transfer, Target::Leader, to, second, 1);
             if self.choices.chance(1, 2) {
@@ -328,10 +380,12 @@ impl Script<'_> {
         }
     }
 
-    /// Writes follow each other so closely that the leader paces its followers, and meanwhile a fault begins.
+    /// Writes follow each other so closely that the leader paces its followers, and meanwhile a
+    /// fault begins.
     fn write_without_pause(&mut self) {
         let faults = self.deeds.iter().filter(|deed| !matches!(deed.what, What::Ask(_)));
-        let times: Vec<Duration> = faults.map(|deed| deed.at).chain([self.setting.hostile / 2]).collect();
+        let times: Vec<Duration> =
+            faults.map(|deed| deed.at).chain([self.setting.hostile / 2]).collect();
         for _ in 0..6 {
             let mut at = self.choices.pick(&times).saturating_sub(Duration::from_millis(12));
             let node = self.choices.place(self.setting.nodes);
@@ -344,13 +398,15 @@ impl Script<'_> {
         }
     }
 
-    /// Lets clients have leases while a second cluster may come to exist, and lose their nodes again and again.
+    /// Lets clients have leases while a second cluster may come to exist, and lose their nodes
+    /// again and again.
     fn keep_leases_of_clients(&mut self) {
         let mut at = self.span(Duration::from_secs(1), Duration::from_secs(2));
         while at < self.setting.hostile {
             let client = OUTSIDE + self.choices.below(2);
             let lease = [Request::Lease, Request::Lease, Request::SetExpiring];
-            let others = [Request::Set, Request::Get, Request::GetLocal, Request::WatchAll, Request::Scan];
+            let others =
+                [Request::Set, Request::Get, Request::GetLocal, Request::WatchAll, Request::Scan];
             let request = *if self.choices.chance(1, 2) {
                 self.choices.pick(&lease)
             } else {
@@ -388,15 +444,22 @@ impl Script<'_> {
         }
     }
 
-    /// Ends the processes of clients while their last writes are late on their way from one node to another. The next process
-    /// writes the same keys by another node.
+    /// Ends the processes of clients while their last writes are late on their way from one node to
+    /// another. The next process writes the same keys by another node.
     fn restart_clients(&mut self) {
         let mut at = self.span(Duration::from_millis(1_500), Duration::from_secs(4));
         while at < self.setting.hostile {
             let node = self.choices.place(self.setting.nodes);
             let late = self.choices.between(50, 399);
             for other in (0..self.setting.nodes).filter(|other| *other != node).map(Target::Node) {
-                self.fault(at, Fault::SlowLink, Target::Node(node), other, Duration::from_millis(500), late);
+                self.fault(
+                    at,
+                    Fault::SlowLink,
+                    Target::Node(node),
+                    other,
+                    Duration::from_millis(500),
+                    late,
+                );
             }
             let clients = self.choices.between(1, 3);
             for client in 0..clients {
@@ -417,14 +480,15 @@ impl Script<'_> {
         }
     }
 
-    /// Freezes nodes while clients send writes with little time, so that a node gets them when the clients have given them up.
-    /// Then leadership changes, and many later writes follow.
+    /// Freezes nodes while clients send writes with little time, so that a node gets them when the
+    /// clients have given them up. Then leadership changes, and many later writes follow.
     fn freeze_nodes_of_clients(&mut self) {
         let trip = self.trip();
         let mut at = self.span(Duration::from_millis(1_500), Duration::from_secs(4));
         while at < self.setting.hostile {
             let node = Target::Node(self.choices.place(self.setting.nodes));
-            let frozen = self.span(self.setting.election_timeout / 4, self.setting.election_timeout * 3 / 4);
+            let frozen =
+                self.span(self.setting.election_timeout / 4, self.setting.election_timeout * 3 / 4);
             self.fault(at, Fault::Freeze, node, node, frozen, 0);
             for client in [OUTSIDE, OUTSIDE + 1] {
                 for _ in 0..self.choices.between(1, 4) {
@@ -444,7 +508,8 @@ impl Script<'_> {
             );
             for client in [OUTSIDE, OUTSIDE + 1] {
                 for _ in 0..self.choices.between(5, 40) {
-                    let soon = thawed + self.span(Duration::ZERO, trip * 4 + Duration::from_millis(50));
+                    let soon =
+                        thawed + self.span(Duration::ZERO, trip * 4 + Duration::from_millis(50));
                     self.ask(soon, client, 0, Request::Set, Duration::from_secs(5));
                 }
             }

@@ -1,4 +1,5 @@
-//! Plans for the programs of users: the store keeps all its guarantees, and the faults are those that hurt programs.
+//! Plans for the programs of users: the store keeps all its guarantees, and the faults are those
+//! that hurt programs.
 
 use core::time::Duration;
 
@@ -11,7 +12,8 @@ use crate::schedule::plan::extra::ExtraFault;
 use crate::schedule::plan::{Ask, Deed, PROGRAMS, Plan, Request, Target, What};
 use crate::schedule::steps::Discovery;
 
-/// The longest fault that is not aimed, unless a test says otherwise. It outlasts a lock of ten seconds.
+/// The longest fault that is not aimed, unless a test says otherwise. It outlasts a lock of ten
+/// seconds.
 pub(crate) const LONGEST_FAULT: Duration = Duration::from_secs(15);
 
 /// The faults that stop a process or its messages, and do nothing else.
@@ -25,8 +27,15 @@ pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
     // A client outside the cluster exists if it asks for something.
     let clients = Plan::outside_clients(&plan.deeds);
     plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(_)));
-    let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
-    let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
+    let ask = |client| Ask {
+        client,
+        node: 0,
+        key: 0,
+        request: Request::Get,
+        budget: Duration::from_secs(1),
+    };
+    let asks =
+        clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
     plan.deeds.splice(..0, asks);
     let choices = &mut Choices::from_seed(plan.setting.noise);
     if choices.chance(1, 2) {
@@ -43,21 +52,27 @@ pub(crate) fn draw_for_program(
     has_discovery: bool,
 ) -> Plan {
     let draw = if has_discovery { replicas::draw_rollout } else { draw };
-    // Many nodes, heartbeats and snapshots take time from the program, and show it little that is new.
+    // Many nodes, heartbeats and snapshots take time from the program, and show it little that is
+    // new.
     let is_lean = wishes.nodes.is_none() && wishes.faults.is_none() && choices.chance(3, 4);
-    let wishes = &Wishes { whole: true, nodes: wishes.nodes.or(is_lean.then_some(3)), ..wishes.clone() };
+    let wishes =
+        &Wishes { whole: true, nodes: wishes.nodes.or(is_lean.then_some(3)), ..wishes.clone() };
     let mut plan = draw(choices, wishes);
-    // Under many faults, a program hardly gets to work. So some runs have only those that are aimed at it, and perhaps pauses.
+    // Under many faults, a program hardly gets to work. So some runs have only those that are aimed
+    // at it, and perhaps pauses.
     let again = &mut Choices::from_seed(!plan.setting.noise);
     let is_gentle = wishes.faults.is_none() && again.chance(3, 5);
-    // A third of those hold no process up, so that the work under locks meets the rare outcomes, too.
+    // A third of those hold no process up, so that the work under locks meets the rare outcomes,
+    // too.
     let is_calm = is_gentle && again.chance(1, 3);
     if is_gentle {
-        let faults = Some((!is_calm && again.chance(1, 2)).then_some(Fault::Freeze).into_iter().collect());
+        let faults =
+            Some((!is_calm && again.chance(1, 2)).then_some(Fault::Freeze).into_iter().collect());
         plan = draw(again, &Wishes { faults, ..wishes.clone() });
     }
     if is_lean {
-        (plan.setting.heartbeat, plan.setting.compact_every) = (plan.setting.election_timeout / 3, 1 << 20);
+        (plan.setting.heartbeat, plan.setting.compact_every) =
+            (plan.setting.election_timeout / 3, 1 << 20);
     }
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
@@ -70,7 +85,8 @@ pub(crate) fn draw_for_program(
     // A fuzzer's bytes may be used up by now.
     let choices = &mut Choices::from_seed(plan.setting.noise);
     set_lengths(choices, &mut plan.deeds, longest);
-    let calm = &Wishes { faults: Some(vec![Fault::LostClients, Fault::ClockStep]), ..wishes.clone() };
+    let calm =
+        &Wishes { faults: Some(vec![Fault::LostClients, Fault::ClockStep]), ..wishes.clone() };
     let holdups = if is_calm { calm } else { wishes };
     aim_faults(choices, holdups, &mut plan);
     disturb_program(choices, holdups, &mut plan, if is_gentle { 3 } else { 1 });
@@ -88,7 +104,8 @@ pub(crate) fn draw_for_program(
     plan
 }
 
-/// Adds the faults of remote clients. They have their own randomness, so that seeds keep all their other faults.
+/// Adds the faults of remote clients. They have their own randomness, so that seeds keep all their
+/// other faults.
 fn disturb_clients(plan: &mut Plan, wishes: &Wishes) {
     let choices = &mut Choices::from_seed(plan.setting.noise ^ 2);
     let millis = u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1);
@@ -113,10 +130,16 @@ fn disturb_clients(plan: &mut Plan, wishes: &Wishes) {
 
 /// Lets some runs have a time in which the quota is full.
 pub(crate) fn add_full_quota(plan: &mut Plan) {
-    add_rare_outcome(&mut Choices::from_seed(plan.setting.noise ^ 1), plan, ExtraFault::FullQuota {}, 2);
+    add_rare_outcome(
+        &mut Choices::from_seed(plan.setting.noise ^ 1),
+        plan,
+        ExtraFault::FullQuota {},
+        2,
+    );
 }
 
-/// In so many fifths of the runs, lets calls have a rare outcome during two thirds of the fault phase.
+/// In so many fifths of the runs, lets calls have a rare outcome during two thirds of the fault
+/// phase.
 fn add_rare_outcome(choices: &mut Choices<'_>, plan: &mut Plan, fault: ExtraFault, fifths: u64) {
     if choices.chance(fifths, 5) {
         let third = u64::try_from(plan.setting.hostile.as_millis() / 3).unwrap_or(0);
@@ -158,19 +181,29 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
             false => ExtraFault::HangHolder { steps: *it.pick(&[0, 0, 1, 2, 3]) },
         }),
     ];
-    let (nodes, millis) =
-        (plan.setting.nodes, u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1));
+    let (nodes, millis) = (
+        plan.setting.nodes,
+        u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1),
+    );
     for (needs, most, draw) in kinds {
-        let count =
-            if allows(wishes, needs) && choices.chance(fifths, 5) { choices.between(1, most) } else { 0 };
+        let count = if allows(wishes, needs) && choices.chance(fifths, 5) {
+            choices.between(1, most)
+        } else {
+            0
+        };
         for _ in 0..count {
             let (at, target) =
                 (Duration::from_millis(choices.below(millis)), Target::Node(choices.place(nodes)));
-            let lasting = plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(3_000));
+            let lasting =
+                plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(3_000));
             let fault = draw(choices);
             // A later crash would end a long pause.
             let is_late = matches!(fault, ExtraFault::PauseWriter { .. }) && choices.chance(2, 3);
-            let at = if is_late { plan.setting.hostile - plan.setting.hostile / 20 - at / 10 } else { at };
+            let at = if is_late {
+                plan.setting.hostile - plan.setting.hostile / 20 - at / 10
+            } else {
+                at
+            };
             plan.deeds.push(fault.deed(at, target, lasting));
         }
     }
@@ -178,7 +211,11 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
     let has_discovery = Discovery::of(plan).is_some();
     for node in (0..nodes).filter(|_| allows(wishes, Fault::Stop) && !has_discovery) {
         let at = Duration::from_millis(choices.below(millis));
-        plan.deeds.push(ExtraFault::Deploy {}.deed(at, Target::Node(node), Duration::from_millis(200)));
+        plan.deeds.push(ExtraFault::Deploy {}.deed(
+            at,
+            Target::Node(node),
+            Duration::from_millis(200),
+        ));
     }
     plan.deeds.small_sort_by_key(|deed| deed.at);
 }
@@ -214,7 +251,8 @@ fn aim_faults(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan) {
         let millis = u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX);
         let at = Duration::from_millis(choices.below(millis.max(1)));
         // The others need time for an election, and for their own work.
-        let beyond = plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(2_000));
+        let beyond =
+            plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(2_000));
         plan.deeds.extend(allows(wishes, needs).then(|| fault.deed(at, Target::Leader, beyond)));
     }
     plan.deeds.small_sort_by_key(|deed| deed.at);

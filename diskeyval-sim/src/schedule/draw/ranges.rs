@@ -13,7 +13,8 @@ use crate::schedule::steps::Discovery;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let has_observers = *wishes == Wishes::default() && choices.chance(1, 8);
-    let mut plan = if has_observers { with_observers(choices) } else { with_fixed_peers(choices, wishes) };
+    let mut plan =
+        if has_observers { with_observers(choices) } else { with_fixed_peers(choices, wishes) };
     // The first count or append of a cluster raises its level. That has to meet faults, too.
     let after = if choices.chance(1, 2) { 0 } else { choices.below(4_000) };
     plan.deeds.insert(0, ExtraSetting::Ranges { after: Duration::from_millis(after) }.deed());
@@ -23,16 +24,23 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
 fn with_fixed_peers(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let mut plan = super::draw(choices, &Wishes { whole: true, ..wishes.clone() });
     // The transactions of a remote client fetch what they read, which is most of their code.
-    let ask = Ask { client: OUTSIDE, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
+    let ask = Ask {
+        client: OUTSIDE,
+        node: 0,
+        key: 0,
+        request: Request::Get,
+        budget: Duration::from_secs(1),
+    };
     plan.deeds.insert(0, Deed { at: Duration::ZERO, what: What::Ask(ask) });
     if wishes.faults.is_none() && choices.chance(1, 4) {
         scenarios::draw_old_programs(choices, &plan.setting, &mut plan.deeds);
         plan.deeds.retain(|deed| deed.at < plan.setting.hostile);
         plan.deeds.small_sort_by_key(|deed| deed.at);
     }
-    // A member that was last seen with the release before keeps the first append out, until it is back with
-    // the present one.
-    let is_old = |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::OldProgram);
+    // A member that was last seen with the release before keeps the first append out, until it is
+    // back with the present one.
+    let is_old =
+        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::OldProgram);
     if plan.deeds.iter().any(is_old) {
         plan.setting.rest = Rest::Fine;
     }

@@ -1,14 +1,16 @@
-//! Draws runs with discovery: a scenario of the platform, and the ordinary faults and requests over it.
+//! Draws runs with discovery: a scenario of the platform, and the ordinary faults and requests over
+//! it.
 //!
-//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they are.
+//! These runs have seeds of their own, so a change here leaves the plans of all other seeds as they
+//! are.
 
 use core::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
 
 use super::{
-    CLOCKS, Wishes, draw_asks, draw_batches, draw_expiry, draw_fault, draw_fault_kinds, draw_outside_clients,
-    draw_target, draw_watches, programs,
+    CLOCKS, Wishes, draw_asks, draw_batches, draw_expiry, draw_fault, draw_fault_kinds,
+    draw_outside_clients, draw_target, draw_watches, programs,
 };
 use crate::schedule::choice::Choices;
 use crate::schedule::disasters::{is_disaster, soften};
@@ -74,23 +76,29 @@ pub(super) fn draw_scenario(
     let mut setting = draw_setting(choices, wishes, replicas);
     setting.memory &= scenario != Scenario::BadDisks;
     let (haste, after) = (*choices.pick(&[1, 3, 3, 3]), *choices.pick(&[0, 0, 1, 1, 2, 3]));
-    // A release crashes before its replicas are proven, and large fleets cost too much at the default times.
+    // A release crashes before its replicas are proven, and large fleets cost too much at the
+    // default times.
     let haste = match scenario {
         Scenario::BadRelease => 1,
         _ if replicas > MAX_MEMBERS && !choices.chance(1, 8) => 3,
         Scenario::Events if choices.chance(1, 3) => 1,
         _ => haste,
     };
-    let zones = if scenario == Scenario::LostZones { 3 } else { *choices.pick(&[0, 0, 0, 0, 2, 3]) };
+    let zones =
+        if scenario == Scenario::LostZones { 3 } else { *choices.pick(&[0, 0, 0, 0, 2, 3]) };
     let temporary = !setting.memory && choices.chance(1, 3);
     let may_found_twice = scenario.may_found_twice(setting.memory);
 
-    // Programs are busy on every replica for the whole run, so only short runs with few replicas have them, and observers.
-    let is_short =
-        matches!(scenario, Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions);
+    // Programs are busy on every replica for the whole run, so only short runs with few replicas
+    // have them, and observers.
+    let is_short = matches!(
+        scenario,
+        Scenario::Steady | Scenario::Founding | Scenario::Rollout | Scenario::Partitions
+    );
     let has_observers = scenario == Scenario::Observers;
     let has_programs = haste > 1
-        && (is_short && replicas <= 4 && choices.chance(1, 8) || has_observers && choices.chance(1, 8));
+        && (is_short && replicas <= 4 && choices.chance(1, 8)
+            || has_observers && choices.chance(1, 8));
     // The platform writes all the time, so a third of the runs need no further requests.
     let mut deeds = Vec::new();
     if !choices.chance(1, 3) {
@@ -118,7 +126,8 @@ pub(super) fn draw_scenario(
     (Plan { setting, deeds }, has_programs.then(|| wishes.clone()))
 }
 
-/// Draws a run under pressure. Shortages and events are drawn without regard to each other, so that all of them meet.
+/// Draws a run under pressure. Shortages and events are drawn without regard to each other, so that
+/// all of them meet.
 pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let quick = |most: u64| (Duration::from_micros(most / 10), Duration::from_micros(most));
     let setting = Setting {
@@ -129,7 +138,10 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
         ..draw_setting(choices, wishes, VOTERS)
     };
     let shortages: [fn(&mut Choices<'_>, u32) -> ExtraSetting; 4] = [
-        |choices, replica| ExtraSetting::SlowCpu { replica, nanos: *choices.pick(&[300, 1_000, 2_400]) },
+        |choices, replica| ExtraSetting::SlowCpu {
+            replica,
+            nanos: *choices.pick(&[300, 1_000, 2_400]),
+        },
         |choices, replica| ExtraSetting::BusyHost {
             replica,
             stall: Duration::from_millis(*choices.pick(&[200, 400])),
@@ -138,7 +150,10 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
             let rate = *choices.pick(&[100_000, 100_000, 400_000]);
             ExtraSetting::Uplink { replica, rate, queue: *choices.pick(&[0, 4_096]) }
         },
-        |choices, replica| ExtraSetting::DiskRate { replica, rate: *choices.pick(&[1_000_000, 3_000_000]) },
+        |choices, replica| ExtraSetting::DiskRate {
+            replica,
+            rate: *choices.pick(&[1_000_000, 3_000_000]),
+        },
     ];
     let temporary = !setting.memory && choices.chance(1, 2);
     let mut deeds = vec![
@@ -185,7 +200,8 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
     soften(Plan { setting, deeds })
 }
 
-/// Gives uplinks queues of up to 1.5 s and hosts stalls of up to 900 ms, and may add a crowd of clients.
+/// Gives uplinks queues of up to 1.5 s and hosts stalls of up to 900 ms, and may add a crowd of
+/// clients.
 fn make_harsher(choices: &mut Choices<'_>, deeds: &mut Vec<Deed>) {
     let Rush { joiners, drain, burst, .. } = Rush::of(ExtraSetting::all_of(deeds));
     let busy_connections = ((joiners + drain).min(7) + 2 * usize::from(burst)).max(1) as u64;
@@ -226,8 +242,10 @@ pub(super) fn draw_rollout(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
 pub(super) fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
     let (longest, slowest) =
         (*choices.pick(&[1_000, 3_000, 15_000]), *choices.pick(&[100, 1_000, 3_000, 15_000]));
-    let skews =
-        wishes.faults.as_ref().is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
+    let skews = wishes
+        .faults
+        .as_ref()
+        .is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
     Setting {
         noise: choices.below(1 << 32),
         hostile: wishes.hostile.unwrap_or_else(|| Duration::from_secs(choices.between(2, 8))),
@@ -254,14 +272,20 @@ pub(super) fn draw_faults(
     if armed.is_empty() {
         return;
     }
-    let (pause, longest) = (*choices.pick(&[200, 600, 2_000]), *choices.pick(&[100, 500, 2_000, 6_000]));
+    let (pause, longest) =
+        (*choices.pick(&[200, 600, 2_000]), *choices.pick(&[100, 500, 2_000, 6_000]));
     let reschedules = wishes.faults.is_none() && choices.chance(1, 3);
-    let mut at =
-        Duration::from_micros(choices.below(4 * u64::try_from(setting.delay.1.as_micros()).expect("short")));
+    let mut at = Duration::from_micros(
+        choices.below(4 * u64::try_from(setting.delay.1.as_micros()).expect("short")),
+    );
     while at < setting.hostile {
         let disturbance = draw_fault(choices, &armed, setting, longest);
         deeds.push(match reschedules && choices.chance(1, 4) {
-            true => ExtraFault::Reschedule {}.deed(at, draw_target(choices, setting), disturbance.lasting),
+            true => ExtraFault::Reschedule {}.deed(
+                at,
+                draw_target(choices, setting),
+                disturbance.lasting,
+            ),
             false => Deed { at, what: What::Disturb(disturbance) },
         });
         if !choices.chance(1, 4) {

@@ -1,4 +1,5 @@
-//! Scenarios: sequences of faults at certain moments, which random faults would hardly ever produce.
+//! Scenarios: sequences of faults at certain moments, which random faults would hardly ever
+//! produce.
 
 use core::time::Duration;
 
@@ -41,8 +42,8 @@ pub(super) fn draw(
     false
 }
 
-/// Disturbs the bootstrap and the admission of late nodes. Both take only a moment, so random faults would
-/// miss them.
+/// Disturbs the bootstrap and the admission of late nodes. Both take only a moment, so random
+/// faults would miss them.
 fn draw_bootstrap_faults(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
@@ -59,13 +60,18 @@ fn draw_bootstrap_faults(
     };
     for (node, at) in &setting.late {
         for _ in 0..4 {
-            // By then, a leader may have connected to it and admitted it in an entry that only the leader
-            // has.
+            // By then, a leader may have connected to it and admitted it in an entry that only the
+            // leader has.
             let longest = u64::try_from(setting.delay.1.as_micros()).unwrap_or(u64::MAX);
             let soon = *at + Duration::from_micros(choices.below(12 * longest));
             let lasting = Duration::from_millis(choices.between(100, 1_500));
-            let fault =
-                *choices.pick(&[Fault::Isolate, Fault::Crash, Fault::Partition, Fault::Freeze, Fault::Wipe]);
+            let fault = *choices.pick(&[
+                Fault::Isolate,
+                Fault::Crash,
+                Fault::Partition,
+                Fault::Freeze,
+                Fault::Wipe,
+            ]);
             let target = if fault == Fault::Wipe { Target::Node(*node) } else { Target::Leader };
             act(soon, fault, target, target, lasting);
         }
@@ -79,8 +85,9 @@ fn draw_bootstrap_faults(
     }
 }
 
-/// Isolates one leader after the other, with entries that no other node has and a clock that hides how long
-/// that takes, while clients continue. Logs diverge, and a former leader may return stale answers.
+/// Isolates one leader after the other, with entries that no other node has and a clock that hides
+/// how long that takes, while clients continue. Logs diverge, and a former leader may return stale
+/// answers.
 fn draw_isolated_leaders(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
@@ -111,7 +118,8 @@ fn draw_isolated_leaders(
                     _ => Request::Set,
                 };
                 let budget = Duration::from_millis(*choices.pick(&[2_000, 500]));
-                let ask = Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
+                let ask =
+                    Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
                 deeds.push(Deed { at: then, what: What::Ask(ask) });
             }
             then += Duration::from_millis(choices.between(20, 200));
@@ -120,9 +128,15 @@ fn draw_isolated_leaders(
     }
 }
 
-/// Delays messages to a leader, but not those from it. Then either nothing from the leader arrives any more,
-/// or it is asked to hand over. It learns late of the new leader, while clients continue and read by leases.
-fn draw_late_answers(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Delays messages to a leader, but not those from it. Then either nothing from the leader arrives
+/// any more, or it is asked to hand over. It learns late of the new leader, while clients continue
+/// and read by leases.
+fn draw_late_answers(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_millis()).unwrap_or(u64::MAX);
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
@@ -134,7 +148,10 @@ fn draw_late_answers(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setti
         let mut act = |at: Duration, fault: Fault, nodes: (Target, Target), strength: u64| {
             if allowed(fault) {
                 let nodes = Targets { one: nodes.0, other: nodes.1, group: 0 };
-                deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+                deeds.push(Deed {
+                    at,
+                    what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+                });
             }
         };
         for node in 0..setting.nodes {
@@ -150,7 +167,8 @@ fn draw_late_answers(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setti
             for node in 0..setting.nodes {
                 let request = *choices.pick(&[Request::GetLease, Request::GetLease, Request::Set]);
                 let budget = Duration::from_millis(500);
-                let ask = Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
+                let ask =
+                    Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
                 deeds.push(Deed { at, what: What::Ask(ask) });
             }
             at += Duration::from_millis(choices.between(5, 40));
@@ -159,23 +177,32 @@ fn draw_late_answers(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setti
     }
 }
 
-/// Makes a node start an election less than an election timeout after other nodes had contact with their
-/// leader, which may rely on its lease until then. Either the node is isolated until it is about to start an
-/// election, and the leader restarts. Or the leader tells it to start an election, and its messages arrive
-/// late.
-fn draw_early_votes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Makes a node start an election less than an election timeout after other nodes had contact with
+/// their leader, which may rely on its lease until then. Either the node is isolated until it is
+/// about to start an election, and the leader restarts. Or the leader tells it to start an
+/// election, and its messages arrive late.
+fn draw_early_votes(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
     let trip = u64::try_from(setting.delay.1.as_micros()).unwrap_or(u64::MAX);
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(3, 8) {
         let one = choices.place(setting.nodes);
-        let mut act = |at: Duration, fault: Fault, node: Target, lasting: Duration, strength: u64| {
-            if allowed(fault) {
-                let nodes = Targets { one: node, other: Target::Node(one), group: !(1 << one) };
-                deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
-            }
-        };
+        let mut act =
+            |at: Duration, fault: Fault, node: Target, lasting: Duration, strength: u64| {
+                if allowed(fault) {
+                    let nodes = Targets { one: node, other: Target::Node(one), group: !(1 << one) };
+                    deeds.push(Deed {
+                        at,
+                        what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+                    });
+                }
+            };
         if choices.chance(1, 2) {
             let lonely = Duration::from_micros(choices.between(timeout / 3, timeout * 3 / 2));
             act(at, Fault::Isolate, Target::Node(one), lonely, 0);
@@ -193,9 +220,14 @@ fn draw_early_votes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Settin
     }
 }
 
-/// Isolates a node for so long that it has no leader, and asks it to force a new cluster. It may crash just
-/// before or after that is durable. Later the network heals.
-fn draw_recovery(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Isolates a node for so long that it has no leader, and asks it to force a new cluster. It may
+/// crash just before or after that is durable. Later the network heals.
+fn draw_recovery(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from((setting.delay.1 + setting.disk.1).as_micros()).unwrap_or(u64::MAX);
     let hostile = u64::try_from(setting.hostile.as_millis()).unwrap_or(u64::MAX);
@@ -205,7 +237,10 @@ fn draw_recovery(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, 
     let mut act = |at: Duration, fault: Fault, lasting: Duration, strength: u64| {
         if allowed(fault) {
             let nodes = Targets { one, other: one, group: 1 };
-            deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
+            deeds.push(Deed {
+                at,
+                what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+            });
         }
     };
     act(at, Fault::Isolate, setting.election_timeout * 6, 0);
@@ -216,30 +251,43 @@ fn draw_recovery(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, 
         act(at, Fault::Recover, Duration::from_millis(choices.between(50, 1_000)), strength);
         if choices.chance(1, 3) {
             let soon = at + Duration::from_micros(choices.below(12 * trip + 1));
-            let fault = *choices.pick(&[Fault::Crash, Fault::Stop, Fault::FailedWrite, Fault::StalledDisk]);
+            let fault =
+                *choices.pick(&[Fault::Crash, Fault::Stop, Fault::FailedWrite, Fault::StalledDisk]);
             act(soon, fault, Duration::from_millis(choices.between(50, 1_000)), 0);
         }
     }
 }
 
-/// Disconnects one node after the other for so long that the others compact the entries that it lacks. When
-/// it returns, its entries and requests are outdated, and it needs a snapshot. During the transfer, the
-/// leader or a connection fails.
-fn draw_lagging_nodes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Disconnects one node after the other for so long that the others compact the entries that it
+/// lacks. When it returns, its entries and requests are outdated, and it needs a snapshot. During
+/// the transfer, the leader or a connection fails.
+fn draw_lagging_nodes(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from(setting.delay.1.as_micros()).unwrap_or(u64::MAX);
-    let act =
-        |deeds: &mut Vec<Deed>, at: Duration, fault: Fault, nodes: Targets, lasting: Duration, strength| {
-            if allowed(fault) {
-                let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
-                deeds.push(Deed { at, what });
-            }
-        };
+    let act = |deeds: &mut Vec<Deed>,
+               at: Duration,
+               fault: Fault,
+               nodes: Targets,
+               lasting: Duration,
+               strength| {
+        if allowed(fault) {
+            let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
+            deeds.push(Deed { at, what });
+        }
+    };
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(2, 5) {
         let lasting = Duration::from_millis(choices.between(600, 2_500));
-        let away =
-            if choices.chance(1, 2) { Target::Leader } else { Target::Node(choices.place(setting.nodes)) };
+        let away = if choices.chance(1, 2) {
+            Target::Leader
+        } else {
+            Target::Node(choices.place(setting.nodes))
+        };
         let nodes = Targets { one: away, other: Target::Leader, group: 0 };
         act(deeds, at, Fault::Isolate, nodes, lasting, 0);
         // Its disk may be slow, so that newer entries arrive before the older ones are durable.
@@ -269,8 +317,13 @@ fn draw_lagging_nodes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Sett
             let within = *choices.pick(&[30 * trip, 30 * trip, 1_500_000]);
             let soon = at + Duration::from_micros(choices.below(within + 1));
             let lasting = Duration::from_millis(choices.between(50, 1_500));
-            let fault =
-                *choices.pick(&[Fault::Crash, Fault::Isolate, Fault::Freeze, Fault::Stop, Fault::CutLink]);
+            let fault = *choices.pick(&[
+                Fault::Crash,
+                Fault::Isolate,
+                Fault::Freeze,
+                Fault::Stop,
+                Fault::CutLink,
+            ]);
             let one = if fault == Fault::CutLink { away } else { Target::Leader };
             act(deeds, soon, fault, Targets { one, other: Target::Leader, group: 0 }, lasting, 0);
         }
@@ -279,7 +332,12 @@ fn draw_lagging_nodes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Sett
 }
 
 /// Changes the members again and again, while the leader or an incoming or outgoing member fails.
-fn draw_reshapes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_reshapes(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from((setting.delay.1 + setting.disk.1).as_micros()).unwrap_or(u64::MAX);
     let pause = *choices.pick(&[300, 1_000, 3_000]);
@@ -292,14 +350,18 @@ fn draw_reshapes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, 
             group: choices.below(1 << setting.nodes),
         };
         let lasting = Duration::from_millis(choices.between(750, 3_000));
-        let reshape = Disturbance { fault: Fault::Reshape, nodes, lasting, strength: choices.below(1 << 8) };
+        let reshape =
+            Disturbance { fault: Fault::Reshape, nodes, lasting, strength: choices.below(1 << 8) };
         deeds.push(Deed { at, what: What::Disturb(reshape.clone()) });
         // Another node requests another change meanwhile.
         if choices.chance(1, 6) {
             let nodes = Targets { one: Target::Node(choices.place(setting.nodes)), ..nodes };
             let soon = at + Duration::from_micros(choices.below(20 * trip + 1));
             let strength = choices.below(1 << 8);
-            deeds.push(Deed { at: soon, what: What::Disturb(Disturbance { nodes, strength, ..reshape }) });
+            deeds.push(Deed {
+                at: soon,
+                what: What::Disturb(Disturbance { nodes, strength, ..reshape }),
+            });
         }
         for _ in 0..choices.below(trouble + 1) {
             let fault = *choices.pick(&[
@@ -330,26 +392,42 @@ fn draw_reshapes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, 
     }
 }
 
-/// Makes all nodes voters, and then slowly reduces them to a few. A node that was disconnected learns of half
-/// of the change by a snapshot. Or the leader is isolated; and when another node leads, or is about to, the
-/// few voters and the former leader are separated from the others.
-fn draw_half_changes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Makes all nodes voters, and then slowly reduces them to a few. A node that was disconnected
+/// learns of half of the change by a snapshot. Or the leader is isolated; and when another node
+/// leads, or is about to, the few voters and the former leader are separated from the others.
+fn draw_half_changes(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
     let (all, leader) = ((1 << setting.nodes) - 1, (Target::Leader, Target::Leader));
-    let mut act = |at: Duration, fault: Fault, (one, other), group: u64, lasting: Duration, strength: u64| {
-        if allowed(fault) {
-            let nodes = Targets { one, other, group };
-            deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
-        }
-    };
+    let mut act =
+        |at: Duration, fault: Fault, (one, other), group: u64, lasting: Duration, strength: u64| {
+            if allowed(fault) {
+                let nodes = Targets { one, other, group };
+                deeds.push(Deed {
+                    at,
+                    what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+                });
+            }
+        };
     let mut at = Duration::from_millis(choices.between(1_000, 4_000));
     while at < setting.hostile {
         act(at, Fault::Reshape, leader, all, Duration::from_secs(3), 0);
         at += setting.election_timeout * 8;
         let late = choices.between(timeout / 32, timeout / 8);
         for nodes in all_links(setting) {
-            act(at, Fault::SlowLink, nodes, 0, setting.election_timeout * 14, (late / 1_000).min(399));
+            act(
+                at,
+                Fault::SlowLink,
+                nodes,
+                0,
+                setting.election_timeout * 14,
+                (late / 1_000).min(399),
+            );
         }
         for node in (0..setting.nodes).map(Target::Node) {
             let slow = choices.below(timeout / 2_000 + 1).min(499);
@@ -376,7 +454,8 @@ fn draw_half_changes(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setti
     }
 }
 
-/// Renews the certificates of nodes, one after the other or all at once, whatever other faults there are.
+/// Renews the certificates of nodes, one after the other or all at once, whatever other faults
+/// there are.
 pub(super) fn draw_renewals(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
@@ -392,15 +471,20 @@ pub(super) fn draw_renewals(
         let all = (1 << setting.nodes) - 1;
         let group = if choices.chance(1, 4) { all } else { 1 << choices.place(setting.nodes) };
         let nodes = Targets { one: node, other: node, group };
-        let renew = Disturbance { fault: Fault::Renew, nodes, lasting: Duration::ZERO, strength: 0 };
+        let renew =
+            Disturbance { fault: Fault::Renew, nodes, lasting: Duration::ZERO, strength: 0 };
         deeds.push(Deed { at, what: What::Disturb(renew) });
         at += Duration::from_micros(choices.between(100, 3_000_000));
     }
 }
 
-/// Runs some nodes with the release before, each for a while: at the start, as before an upgrade, and later, as after one that
-/// was given up.
-pub(super) fn draw_old_programs(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Runs some nodes with the release before, each for a while: at the start, as before an upgrade,
+/// and later, as after one that was given up.
+pub(super) fn draw_old_programs(
+    choices: &mut Choices<'_>,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let hostile = u64::try_from(setting.hostile.as_millis()).unwrap_or(u64::MAX);
     for node in 0..setting.nodes {
         let mut from = if choices.chance(1, 2) { 0 } else { choices.below(hostile) };
@@ -422,16 +506,26 @@ pub(super) fn all_links(setting: &Setting) -> impl Iterator<Item = (Target, Targ
     all.filter(|(from, to)| from != to).map(|(from, to)| (Target::Node(from), Target::Node(to)))
 }
 
-fn ask(choices: &mut Choices<'_>, deeds: &mut Vec<Deed>, at: Duration, node: usize, request: Request) {
+fn ask(
+    choices: &mut Choices<'_>,
+    deeds: &mut Vec<Deed>,
+    at: Duration,
+    node: usize,
+    request: Request,
+) {
     let budget = Duration::from_secs(5);
     let ask = Ask { client: node as u64 + 1, node, key: choices.below(8), request, budget };
     deeds.push(Deed { at, what: What::Ask(ask) });
 }
 
-/// Deletes the disks of a majority. Later the other nodes are down for a while, too. No second cluster may
-/// form: every node must remember which nodes it had contact with, and no node is unreachable for as long as
-/// a new bootstrap would need.
-pub(super) fn draw_lost_majority(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+/// Deletes the disks of a majority. Later the other nodes are down for a while, too. No second
+/// cluster may form: every node must remember which nodes it had contact with, and no node is
+/// unreachable for as long as a new bootstrap would need.
+pub(super) fn draw_lost_majority(
+    choices: &mut Choices<'_>,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     if !setting.lease && choices.chance(1, 2) {
         return draw_lost_candidate(choices, setting, deeds);
     }
@@ -459,17 +553,23 @@ pub(super) fn draw_lost_majority(choices: &mut Choices<'_>, setting: &Setting, d
     }
 }
 
-/// Deletes the disk of a candidate before it can bootstrap a cluster, while the others are too slow to do so.
-/// A node that has voted for it must not vote for its next incarnation in the same term.
+/// Deletes the disk of a candidate before it can bootstrap a cluster, while the others are too slow
+/// to do so. A node that has voted for it must not vote for its next incarnation in the same term.
 fn draw_lost_candidate(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
     let first = choices.place(setting.nodes);
-    let mut act =
-        |at: u64, fault: Fault, (one, other): (Target, Target), lasting: Duration, strength: u64| {
-            let nodes = Targets { one, other, group: 0 };
-            let at = Duration::from_micros(at);
-            deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });
-        };
+    let mut act = |at: u64,
+                   fault: Fault,
+                   (one, other): (Target, Target),
+                   lasting: Duration,
+                   strength: u64| {
+        let nodes = Targets { one, other, group: 0 };
+        let at = Duration::from_micros(at);
+        deeds.push(Deed {
+            at,
+            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
+        });
+    };
     let long = setting.election_timeout * 8;
     let late = choices.between(timeout / 8, timeout / 3);
     for nodes in all_links(setting) {

@@ -1,4 +1,5 @@
-//! Draws runs in which nodes stand still, are lost or end. Most have no other faults, so that the time limits of the manual hold.
+//! Draws runs in which nodes stand still, are lost or end. Most have no other faults, so that the
+//! time limits of the manual hold.
 
 use core::time::Duration;
 
@@ -50,11 +51,16 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let handover = *choices.pick(&[10, 40]);
     match scenario {
         Failover if choices.chance(2, 3) => {
-            settings.push(ExtraSetting::Crowd { clients: *choices.pick(&[1, 5, 5, 5, 70, 70, 200]) });
+            settings
+                .push(ExtraSetting::Crowd { clients: *choices.pick(&[1, 5, 5, 5, 70, 70, 200]) });
         }
         OrderlyRestart => {
             settings.push(ExtraSetting::Crowd { clients: *choices.pick(&[1, 3, 10]) });
-            settings.push(ExtraSetting::Grace { handover, stated: *choices.pick(&[0, 60]), real: 60 });
+            settings.push(ExtraSetting::Grace {
+                handover,
+                stated: *choices.pick(&[0, 60]),
+                real: 60,
+            });
         }
         Handover => {
             let stated = *choices.pick(&[30, 60, 120, 120]);

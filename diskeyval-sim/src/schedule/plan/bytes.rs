@@ -7,12 +7,18 @@ use crate::schedule::choice::Choices;
 use crate::schedule::draw::Wishes;
 use crate::schedule::draw::programs::{LONGEST_FAULT, draw_for_program};
 
-/// Each choice of the plan consumes some bytes. When they run out, the remaining choices take the simplest
-/// value. In such a plan the store keeps all its guarantees, so it suits the tests of programs.
+/// Each choice of the plan consumes some bytes. When they run out, the remaining choices take the
+/// simplest value. In such a plan the store keeps all its guarantees, so it suits the tests of
+/// programs.
 impl<'a> Arbitrary<'a> for Plan {
     fn arbitrary(bytes: &mut Unstructured<'a>) -> Result<Plan> {
         let bytes = bytes.bytes(bytes.len())?;
-        Ok(draw_for_program(&mut Choices::from_bytes(bytes), &Wishes::default(), LONGEST_FAULT, false))
+        Ok(draw_for_program(
+            &mut Choices::from_bytes(bytes),
+            &Wishes::default(),
+            LONGEST_FAULT,
+            false,
+        ))
     }
 }
 

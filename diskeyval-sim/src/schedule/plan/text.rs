@@ -16,8 +16,8 @@ use diskeyval_proto::internal::SmallSort;
 
 use super::extra::{Extra, ExtraFault, ExtraSetting};
 use super::{
-    Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target, Targets,
-    What,
+    Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target,
+    Targets, What,
 };
 use crate::schedule::faults::Fault;
 use crate::schedule::steps::Discovery;
@@ -92,7 +92,9 @@ impl fmt::Display for Setting {
         writeln!(f, "buffer {}", self.buffer)?;
         writeln!(f, "log-bytes {}", self.log_bytes)?;
         writeln!(f, "compact-every {}", self.compact_every)?;
-        self.late.iter().try_for_each(|(node, at)| writeln!(f, "late n{} {}", node + 1, Span(*at)))?;
+        self.late
+            .iter()
+            .try_for_each(|(node, at)| writeln!(f, "late n{} {}", node + 1, Span(*at)))?;
         if self.doomed {
             writeln!(f, "doomed")?;
         }
@@ -132,9 +134,10 @@ impl fmt::Display for What {
             }
             What::Disturb(disturbance) => {
                 let Disturbance { fault, nodes, lasting, strength } = disturbance;
-                let variant = VARIANTS.iter().find(|(_, of, bit)| of == fault && strength & bit != 0);
-                let (name, strength) =
-                    variant.map_or((fault.name(), *strength), |(name, _, bit)| (name, strength ^ bit));
+                let variant =
+                    VARIANTS.iter().find(|(_, of, bit)| of == fault && strength & bit != 0);
+                let (name, strength) = variant
+                    .map_or((fault.name(), *strength), |(name, _, bit)| (name, strength ^ bit));
                 write!(f, "{name} {} {}", nodes.one, nodes.other)?;
                 write!(f, " group {:b} for {} strength {strength}", nodes.group, Span(*lasting))
             }
@@ -212,7 +215,8 @@ pub fn write_span(span: Duration) -> String {
 /// A message that shows the expected format.
 pub fn parse_span(text: &str) -> Result<Duration, String> {
     // Simulated time counts nanoseconds in 64 bits.
-    let span = humantime::parse_duration(text).ok().filter(|span| u64::try_from(span.as_nanos()).is_ok());
+    let span =
+        humantime::parse_duration(text).ok().filter(|span| u64::try_from(span.as_nanos()).is_ok());
     span.ok_or_else(|| format!("{text:?} is no span of time: say 2s, 1.5s, 300ms, 20us, 5m or 1h"))
 }
 
@@ -223,14 +227,19 @@ impl Plan {
     /// [`ParseError`] names the line.
     pub fn parse(text: &str) -> Result<Plan, ParseError> {
         let mut lines = text.lines().enumerate().map(|(at, line)| (at + 1, line.trim()));
-        let mut lines = lines.by_ref().filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
+        let mut lines =
+            lines.by_ref().filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
         match lines.next() {
             Some((_, HEAD)) => {}
             Some((line, _)) => {
-                return Err(ParseError { line, why: format!("a schedule begins with the line `{HEAD}`") });
+                return Err(ParseError {
+                    line,
+                    why: format!("a schedule begins with the line `{HEAD}`"),
+                });
             }
             None => {
-                let why = format!("there is nothing in it, and a schedule begins with the line `{HEAD}`");
+                let why =
+                    format!("there is nothing in it, and a schedule begins with the line `{HEAD}`");
                 return Err(ParseError { line: 0, why });
             }
         }
@@ -245,7 +254,10 @@ impl Plan {
                     .map(|node| read_node(node))
                     .collect::<Result<_, _>>()
                     .map(|nodes| core = Some(nodes)),
-                words => match words.split_first().and_then(|(name, rest)| ExtraSetting::parse(name, rest)) {
+                words => match words
+                    .split_first()
+                    .and_then(|(name, rest)| ExtraSetting::parse(name, rest))
+                {
                     Some(extra) => extra.map(|extra| plan.deeds.push(extra.deed())),
                     None => read_setting(&mut plan.setting, words),
                 },
@@ -275,15 +287,15 @@ impl Plan {
         let Some(discovery) = Discovery::of(self) else { return Ok(()) };
         let Setting { reshape, doomed, ruin, late, memory, election_timeout, .. } = &self.setting;
         if reshape.is_some() || *doomed || *ruin || !late.is_empty() {
-            return Err(
-                "`reshape`, `doomed`, `ruin` and `late` need fixed peers: leave them out, or `discovery`"
-                    .into(),
-            );
+            return Err("`reshape`, `doomed`, `ruin` and `late` need fixed peers: leave them \
+                        out, or `discovery`"
+                .into());
         }
         if *election_timeout > Duration::from_millis(500) {
             return Err("with `discovery`, the election timeout is at most 500ms".into());
         }
-        let runs_all_the_time = self.setting.has_programs() || !Plan::outside_clients(&self.deeds).is_empty();
+        let runs_all_the_time =
+            self.setting.has_programs() || !Plan::outside_clients(&self.deeds).is_empty();
         if runs_all_the_time && discovery.scenario.may_found_twice(*memory) {
             let name = discovery.scenario.name();
             return Err(format!(
@@ -302,10 +314,14 @@ impl Plan {
                 What::Extra(Extra::Fault { target, .. }) => &[*target],
                 What::Extra(Extra::Setting(_)) => &[],
             };
-            if named.iter().any(|target| matches!(target, Target::Node(node) if *node >= self.setting.nodes))
+            if named
+                .iter()
+                .any(|target| matches!(target, Target::Node(node) if *node >= self.setting.nodes))
             {
                 let nodes = self.setting.nodes;
-                return Err(format!("`{deed}` names a node that is none of the {nodes}: say n1 to n{nodes}"));
+                return Err(format!(
+                    "`{deed}` names a node that is none of the {nodes}: say n1 to n{nodes}"
+                ));
             }
         }
         Ok(())
@@ -318,7 +334,9 @@ pub(super) fn number<T: core::str::FromStr>(text: &str) -> Result<T, String> {
 
 pub(super) fn read_node(text: &str) -> Result<usize, String> {
     let place: Option<usize> = text.strip_prefix('n').and_then(|number| number.parse().ok());
-    place.and_then(|place| place.checked_sub(1)).ok_or_else(|| format!("{text:?} is no node: say n1, n2, …"))
+    place
+        .and_then(|place| place.checked_sub(1))
+        .ok_or_else(|| format!("{text:?} is no node: say n1, n2, …"))
 }
 
 fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
@@ -354,7 +372,8 @@ fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
         other => {
             let line = other.join(" ");
             return Err(format!(
-                "`{line}` is not understood: a line begins with `at`, or with the name of a setting"
+                "`{line}` is not understood: a line begins with `at`, or with the name of a \
+                 setting"
             ));
         }
     }
@@ -373,9 +392,12 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
                 rest => (None, rest),
             };
             let ["within", budget] = rest else {
-                return Err("at the end of what a client asks stands how long it waits: `within 2s`".into());
+                return Err("at the end of what a client asks stands how long it waits: `within \
+                            2s`"
+                .into());
             };
-            let key = key.strip_prefix('k').ok_or_else(|| format!("{key:?} is no key: say k0, k1, …"))?;
+            let key =
+                key.strip_prefix('k').ok_or_else(|| format!("{key:?} is no key: say k0, k1, …"))?;
             What::Ask(Ask {
                 client: number(client)?,
                 node: read_node(node)?,
@@ -389,7 +411,8 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
                 Some((_, fault, bit)) => (*fault, *bit),
                 None => (fault.parse().map_err(|error| format!("{error}"))?, 0),
             };
-            let group = u64::from_str_radix(group, 2).map_err(|_| format!("{group:?} is no set of bits"))?;
+            let group = u64::from_str_radix(group, 2)
+                .map_err(|_| format!("{group:?} is no set of bits"))?;
             let nodes = Targets { one: read_target(one)?, other: read_target(other)?, group };
             What::Disturb(Disturbance {
                 fault,
@@ -401,7 +424,8 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
         other => {
             let line = other.join(" ");
             return Err(format!(
-                "`{line}` is nothing that can be done: say `client 1 asks n2 get k0 within 2s`, or `crash n1 n2 group 0 for 1s strength 0`"
+                "`{line}` is nothing that can be done: say `client 1 asks n2 get k0 within 2s`, \
+                 or `crash n1 n2 group 0 for 1s strength 0`"
             ));
         }
     };
@@ -440,10 +464,15 @@ fn read_verb(text: &str, size: Option<usize>) -> Result<Request, String> {
     ];
     match (text, size) {
         ("set-large", Some(size)) => Ok(Request::SetLarge(size)),
-        (text, None) => all.iter().copied().find(|request| verb(*request).0 == text).ok_or_else(|| {
-            let verbs: Vec<&str> = all.iter().map(|request| verb(*request).0).collect();
-            format!("nobody can ask {text:?}: say {}, or `set-large k0 of 1000`", verbs.join(", "))
-        }),
+        (text, None) => {
+            all.iter().copied().find(|request| verb(*request).0 == text).ok_or_else(|| {
+                let verbs: Vec<&str> = all.iter().map(|request| verb(*request).0).collect();
+                format!(
+                    "nobody can ask {text:?}: say {}, or `set-large k0 of 1000`",
+                    verbs.join(", ")
+                )
+            })
+        }
         (text, Some(_)) => Err(format!("{text:?} has no size: only set-large has one")),
     }
 }
@@ -482,7 +511,10 @@ impl Setting {
     pub fn check(&self) -> Result<(), String> {
         let nodes = self.nodes;
         if !(1..=diskeyval_core::MAX_MEMBERS).contains(&nodes) {
-            return Err(format!("{nodes} nodes are no cluster: take 1 to {}", diskeyval_core::MAX_MEMBERS));
+            return Err(format!(
+                "{nodes} nodes are no cluster: take 1 to {}",
+                diskeyval_core::MAX_MEMBERS
+            ));
         }
         let mut core = self.core.clone();
         core.sort_unstable();
@@ -497,7 +529,8 @@ impl Setting {
                 core.len()
             ));
         }
-        let ordered = |(from, to): (Duration, Duration)| from <= to && to <= Duration::from_secs(60);
+        let ordered =
+            |(from, to): (Duration, Duration)| from <= to && to <= Duration::from_secs(60);
         if !ordered(self.delay) || !ordered(self.disk) {
             return Err("delay and disk are two spans, the shorter first, of at most 60s".into());
         }
@@ -507,8 +540,8 @@ impl Setting {
                 || self.doomed
                 || self.ruin)
         {
-            return Err("the members change only where nothing is doomed or ruined, with one initial member at least, and \
-                as many as there must always be"
+            return Err("the members change only where nothing is doomed or ruined, with one \
+                        initial member at least, and as many as there must always be"
                 .into());
         }
         if self.hostile > Duration::from_secs(24 * 3600) {
@@ -524,18 +557,22 @@ impl Setting {
             return Err("a log has 65536 bytes at least".into());
         }
         if !(1 << 16..=1 << 40).contains(&self.compact_every) {
-            return Err("a snapshot is written after 65536 bytes of log at least, and 1 TiB at most".into());
+            return Err("a snapshot is written after 65536 bytes of log at least, and 1 TiB at \
+                        most"
+                .into());
         }
         if self.memory && (self.doomed || self.ruin) {
-            return Err(
-                "what is in memory cannot be lost by a majority (doomed), and has no disk to ruin".into()
-            );
+            return Err("what is in memory cannot be lost by a majority (doomed), and has no \
+                        disk to ruin"
+                .into());
         }
         if self.late.iter().any(|(node, _)| *node >= nodes) {
             return Err(format!("only one of the {nodes} nodes can start late"));
         }
         if self.heartbeat * 3 > self.election_timeout || self.heartbeat < Duration::from_millis(1) {
-            return Err("a heartbeat is at least 1ms, and at most a third of the election timeout".into());
+            return Err(
+                "a heartbeat is at least 1ms, and at most a third of the election timeout".into()
+            );
         }
         Ok(())
     }
@@ -574,7 +611,9 @@ mod tests {
         for span in [Duration::ZERO, Duration::from_nanos(1_500), Duration::from_millis(90_001)] {
             assert_eq!(parse_span(&write_span(span)), Ok(span));
         }
-        for wrong in ["", "5", "s", "-1s", "1.s2", "1.0000000001s", "99999999999999999999s", "1000years"] {
+        for wrong in
+            ["", "5", "s", "-1s", "1.s2", "1.0000000001s", "99999999999999999999s", "1000years"]
+        {
             assert!(nanos(wrong).is_err(), "{wrong}");
         }
     }

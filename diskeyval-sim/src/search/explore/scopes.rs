@@ -36,36 +36,41 @@ const SCOPES: &[(&str, &str)] = &[
 ];
 
 impl Scope {
-    /// Returns a scope that makes moves of all kinds in a part of the fault phase of a plan. The plan is run
-    /// [exactly](crate::plan::Setting::is_exact).
+    /// Returns a scope that makes moves of all kinds in a part of the fault phase of a plan. The
+    /// plan is run [exactly](crate::plan::Setting::is_exact).
     ///
     /// # Errors
     /// A message that says what is impossible.
     pub fn new(mut plan: Plan, window: Range<Duration>) -> Result<Scope, String> {
         plan.check()?;
         if plan.setting.has_programs() {
-            return Err("programs on the nodes cannot be explored: use a `noise` below 4294967296".into());
-        }
-        if Discovery::of(&plan).is_some_and(|it| it.scenario != Scenario::Steady || it.after > 0) {
             return Err(
-                "a platform that reacts cannot be explored: use `scenario steady` and `after 0`".into()
+                "programs on the nodes cannot be explored: use a `noise` below 4294967296".into()
             );
         }
+        if Discovery::of(&plan).is_some_and(|it| it.scenario != Scenario::Steady || it.after > 0) {
+            return Err("a platform that reacts cannot be explored: use `scenario steady` and \
+                        `after 0`"
+                .into());
+        }
         if plan.forgets() {
-            return Err("no rule holds after `put-back`, so there is nothing to explore: leave it out".into());
+            return Err("no rule holds after `put-back`, so there is nothing to explore: leave \
+                        it out"
+                .into());
         }
         if window.is_empty() || window.end > plan.setting.hostile {
             let (Range { start, end }, hostile) = (window, plan.setting.hostile);
             return Err(format!(
-                "{start:?} to {end:?} is no time for moves: use a part of the fault phase, which lasts {hostile:?}"
+                "{start:?} to {end:?} is no time for moves: use a part of the fault phase, which \
+                 lasts {hostile:?}"
             ));
         }
         plan.setting.noise |= EXACT;
         Ok(Scope { plan, window, kinds: Move::ALL.to_vec() })
     }
 
-    /// Parses a schedule. A comment such as `# moves 100ms 300ms` names the time for moves; without one, that is the whole
-    /// fault phase.
+    /// Parses a schedule. A comment such as `# moves 100ms 300ms` names the time for moves; without
+    /// one, that is the whole fault phase.
     ///
     /// # Errors
     /// A message that says what is wrong.

@@ -13,14 +13,19 @@ use crate::schedule::plan::Deed;
 use crate::trace::observe::{Time, Violation};
 use crate::workload::caught;
 
-/// A state is hashed if nothing happens for this long. Runs hardly ever meet while messages are in transit.
+/// A state is hashed if nothing happens for this long. Runs hardly ever meet while messages are in
+/// transit.
 const QUIET: Duration = Duration::from_millis(1);
 
 /// The memory for one hash in a set.
 const BYTES_OF_A_HASH: u64 = 32;
 
 /// Explores a scope. Calls `go_on` after each run with the counts so far; `false` ends the search.
-pub fn explore(scope: &Scope, bounds: &Bounds, go_on: &(dyn Fn(&Counts) -> bool + Sync)) -> Explored {
+pub fn explore(
+    scope: &Scope,
+    bounds: &Bounds,
+    go_on: &(dyn Fn(&Counts) -> bool + Sync),
+) -> Explored {
     let search = Search { scope, bounds, go_on, shared: Mutex::default() };
     for moves in 0..=bounds.moves {
         let mut shared = search.shared();
@@ -37,7 +42,8 @@ pub fn explore(scope: &Scope, bounds: &Bounds, go_on: &(dyn Fn(&Counts) -> bool 
             }
         });
     }
-    let Shared { end, counts, .. } = search.shared.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let Shared { end, counts, .. } =
+        search.shared.into_inner().unwrap_or_else(PoisonError::into_inner);
     Explored { end: end.unwrap_or(End::Finished), counts }
 }
 
@@ -130,7 +136,8 @@ impl Walker<'_> {
         if end.is_some() { Err(Stop::Ended) } else { Ok(()) }
     }
 
-    /// Takes the steps of a run in which `left` moves are still to be made. Returns whether it has reached a known state.
+    /// Takes the steps of a run in which `left` moves are still to be made. Returns whether it has
+    /// reached a known state.
     fn walk(&mut self, mut state: State, left: u32) -> Result<bool, Stop> {
         let Search { scope, bounds, .. } = self.search;
         let end = Time(0) + if left > 0 { scope.window.end } else { scope.plan.setting.hostile };
@@ -144,7 +151,9 @@ impl Walker<'_> {
             }
             let stepped = state.with(|world| {
                 let turns = world.coverage.turns_taken();
-                world.run(at, |_| false).map(|_| (world.coverage.turns_taken() > turns, world.next_step()))
+                world
+                    .run(at, |_| false)
+                    .map(|_| (world.coverage.turns_taken() > turns, world.next_step()))
             });
             let is_state;
             (is_state, next) = stepped.map_err(Stop::Violated)?;
@@ -167,7 +176,8 @@ impl Walker<'_> {
         // Each move before one step has a nanosecond of its own.
         let at = Time(next.0.saturating_sub(u64::from(left)));
         let kinds = &self.search.scope.kinds;
-        let deeds = state.with(|world| (world.now < at).then(|| moves::before(world, at, next, kinds)));
+        let deeds =
+            state.with(|world| (world.now < at).then(|| moves::before(world, at, next, kinds)));
         for deed in deeds.into_iter().flatten() {
             if self.path.is_empty() && !self.takes_first_move() {
                 continue;

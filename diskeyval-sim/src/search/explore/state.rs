@@ -13,7 +13,8 @@ use crate::trace::observe::Checker;
 use crate::workload::clients::Clients;
 use crate::workload::program::Program;
 
-/// The checkers are part of it: they remember what was promised, which a wrong node may have forgotten.
+/// The checkers are part of it: they remember what was promised, which a wrong node may have
+/// forgotten.
 #[derive(Clone)]
 pub(super) struct State(cluster::State<(Clients, Invariants)>);
 
@@ -45,7 +46,8 @@ impl State {
         call(&mut self.0)
     }
 
-    /// Returns a hash of the state and of the moves that are left. `buffer` is reused from call to call.
+    /// Returns a hash of the state and of the moves that are left. `buffer` is reused from call to
+    /// call.
     pub(super) fn digest(&self, left: u32, buffer: &mut Buffer) -> u128 {
         buffer.0.clear();
         (&self.0, left).hash(buffer);

@@ -1,5 +1,5 @@
-//! Fixtures for the corruption tests: the directories of three idle nodes, and everything that they have
-//! acknowledged.
+//! Fixtures for the corruption tests: the directories of three idle nodes, and everything that they
+//! have acknowledged.
 
 use bytes::Bytes;
 use diskeyval_core::{Answer, DiskOp, Engine, FileName, Incarnation, Request};
@@ -63,7 +63,11 @@ fn bed(name: &'static str, end: End) -> Bed {
     trio.settle();
     trio.have_lead(0);
     for n in 0..70 {
-        trio.write(usize::try_from(n % 3).expect("small"), n, 200 + 31 * usize::try_from(n).expect("small"));
+        trio.write(
+            usize::try_from(n % 3).expect("small"),
+            n,
+            200 + 31 * usize::try_from(n).expect("small"),
+        );
     }
     // Votes, a restart, a snapshot, and entries after it.
     trio.have_lead(1);
@@ -118,7 +122,8 @@ impl Bed {
         found.map(|(_, bytes)| bytes.as_slice())
     }
 
-    /// Returns the size of all files of the first node, and how much of that is in blocks that are not zero.
+    /// Returns the size of all files of the first node, and how much of that is in blocks that are
+    /// not zero.
     pub fn bytes(&self) -> (usize, usize) {
         let blocks = self.files[0].iter().flat_map(|(_, bytes)| bytes.chunks(4096));
         blocks.fold((0, 0), |(all, used), block| {

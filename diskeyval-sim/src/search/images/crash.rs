@@ -47,8 +47,8 @@ pub(super) fn kind(op: &DiskOp) -> &'static str {
     }
 }
 
-/// Enumerates the possible states of a directory. With `few`, only the extremes of the unsynced data are
-/// tried.
+/// Enumerates the possible states of a directory. With `few`, only the extremes of the unsynced
+/// data are tried.
 pub(super) fn crashes(
     before: &Directory,
     op: &DiskOp,
@@ -124,7 +124,9 @@ fn tell(units: &[Unit], mask: &[bool]) -> String {
 
 fn name(unit: &Unit) -> String {
     match unit {
-        Unit::MemberRole(file, size, bytes) if bytes.is_empty() => format!("the size {size} of {file}"),
+        Unit::MemberRole(file, size, bytes) if bytes.is_empty() => {
+            format!("the size {size} of {file}")
+        }
         Unit::MemberRole(file, at, bytes) => format!("{at}..{} of {file}", at + bytes.len() as u64),
         Unit::Entry(file) => format!("the name {file}"),
     }

@@ -1,4 +1,5 @@
-//! A node's directory on a simulated disk without faults, and everything that a power loss may leave of it.
+//! A node's directory on a simulated disk without faults, and everything that a power loss may
+//! leave of it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -39,7 +40,8 @@ impl Directory {
 
     /// Carries out an operation.
     pub(super) fn perform(&mut self, op: &DiskOp) -> Result<DiskDone, DiskError> {
-        if let DiskOp::Create { file, .. } | DiskOp::Write { file, .. } | DiskOp::Sync { file } = op {
+        if let DiskOp::Create { file, .. } | DiskOp::Write { file, .. } | DiskOp::Sync { file } = op
+        {
             self.sums.insert(*file, Arc::default());
         }
         match op {
@@ -48,7 +50,9 @@ impl Directory {
                 let parts = vec![join(parts)];
                 return self.disk.perform(&DiskOp::Write { file: *file, at: *at, parts });
             }
-            DiskOp::SetAside { file, .. } => self.aside += usize::from(self.disk.files.contains_key(file)),
+            DiskOp::SetAside { file, .. } => {
+                self.aside += usize::from(self.disk.files.contains_key(file))
+            }
             _ => {}
         }
         let done = self.disk.perform(op)?;
@@ -115,8 +119,12 @@ impl Directory {
         self.disk.files.iter().flat_map(of).collect()
     }
 
-    /// Returns the directory after a power loss in which only these units of the unsynced data survive.
-    pub(super) fn with_units<'u>(&self, survive: impl Iterator<Item = &'u Unit> + Clone) -> Directory {
+    /// Returns the directory after a power loss in which only these units of the unsynced data
+    /// survive.
+    pub(super) fn with_units<'u>(
+        &self,
+        survive: impl Iterator<Item = &'u Unit> + Clone,
+    ) -> Directory {
         let mut after = self.clone();
         after.disk.files.retain(|name, file| {
             if !file.is_synced() {
@@ -187,7 +195,8 @@ mod tests {
         assert_eq!(units.len(), 3, "two sectors, and that the file has grown");
         let of = |mask: u32| {
             let survive = units.iter().enumerate().filter(|(place, _)| mask >> place & 1 == 1);
-            let after = directory.with_units(survive.map(|(_, unit)| unit).collect::<Vec<_>>().into_iter());
+            let after =
+                directory.with_units(survive.map(|(_, unit)| unit).collect::<Vec<_>>().into_iter());
             let bytes = after.content(LOG).expect("it is there").to_vec();
             bytes.chunks(512).map(|sector| sector[0]).collect::<Vec<_>>()
         };

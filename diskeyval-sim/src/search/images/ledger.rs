@@ -135,8 +135,8 @@ impl Found {
             return false;
         }
         let base = usize::try_from(self.base.index.0).unwrap_or(usize::MAX);
-        let meets =
-            base == 0 || at(&image.log, self.base.index.0).is_some_and(|line| line.term == self.base.term.0);
+        let meets = base == 0
+            || at(&image.log, self.base.index.0).is_some_and(|line| line.term == self.base.term.0);
         if meets {
             return image.log.get(base..) == Some(&self.entries[..]);
         }
@@ -148,7 +148,10 @@ impl Found {
     pub(super) fn judge(&self, legal: &[Image], agreed: &Agreed) -> Result<usize, String> {
         if self.base != EntryId::default() {
             if !agreed.holds(self.base) {
-                return Err(format!("S13: its snapshot is up to {}, which was never committed", self.base));
+                return Err(format!(
+                    "S13: its snapshot is up to {}, which was never committed",
+                    self.base
+                ));
             }
             if agreed.hashes.get(&self.base.index.0).is_some_and(|hash| *hash != self.hash) {
                 return Err(format!("S11: its snapshot up to {} holds another state", self.base));
@@ -157,13 +160,15 @@ impl Found {
         if let Some(place) = legal.iter().rposition(|image| self.is(image)) {
             return Ok(place);
         }
-        let ballot = |image: &Image| (image.term, image.vote.clone()) == (self.term, self.vote.clone());
+        let ballot =
+            |image: &Image| (image.term, image.vote.clone()) == (self.term, self.vote.clone());
         let rule = if legal.iter().any(ballot) { "S15" } else { "S3" };
         let of = |image: &Image| {
             let vote = image.vote.as_ref().map_or("none".into(), ToString::to_string);
             format!("term {}, vote {vote}, a log up to {}", image.term, image.log.len())
         };
-        let (durable, more) = (legal.first().map(of).unwrap_or_default(), legal.len().saturating_sub(1));
+        let (durable, more) =
+            (legal.first().map(of).unwrap_or_default(), legal.len().saturating_sub(1));
         Err(format!(
             "{rule}: it finds {}; durable was {durable}, and none of {more} behind that is it",
             self.tell()

@@ -1,6 +1,8 @@
 //! Opens a node on a directory, without peers and without time passing, and returns what it finds.
 
-use diskeyval_core::{Damage, DiskOp, Effect, Engine, Event, Fault, Input, Instant, Seed, Settings};
+use diskeyval_core::{
+    Damage, DiskOp, Effect, Engine, Event, Fault, Input, Instant, Seed, Settings,
+};
 
 use super::directory::Directory;
 use super::ledger::Found;
@@ -18,8 +20,8 @@ pub(super) enum Outcome {
 /// More turns than any opening takes.
 const ENOUGH: usize = 2_000;
 
-/// Opens a node, and carries out its disk operations until there are no more. Calls `watch` before each
-/// operation, with whether the node is open by then.
+/// Opens a node, and carries out its disk operations until there are no more. Calls `watch` before
+/// each operation, with whether the node is open by then.
 pub(super) fn open(
     settings: &Settings,
     seed: u64,

@@ -1,5 +1,5 @@
-//! Records one run of three nodes in which everything happens that a log can go through. For each disk
-//! operation of the first node, it records what the node had acknowledged by then.
+//! Records one run of three nodes in which everything happens that a log can go through. For each
+//! disk operation of the first node, it records what the node had acknowledged by then.
 
 use diskeyval_core::{Answer, DiskOp, Engine, Event, FileName, Incarnation, Request};
 use diskeyval_proto::Record;
@@ -188,7 +188,8 @@ impl Trio<Recorder> {
         self.witness.rotten = Some(file);
         self.witness.count("rot");
         self.until("what has rotted is healed", 90_000, |trio| {
-            // Corrupted files are quarantined, except for the superblock, whose slots are both rewritten.
+            // Corrupted files are quarantined, except for the superblock, whose slots are both
+            // rewritten.
             trio.nodes[0].directory.content(file).is_none_or(|content| {
                 let mut slots = content.chunks(4096).zip(rotten.chunks(4096));
                 file == FileName::Superblock && slots.all(|(now, then)| now != then)
@@ -200,7 +201,9 @@ impl Trio<Recorder> {
 
     fn snapshot(&mut self, node: usize) {
         let ticket = self.ask(node, Request::Snapshot);
-        self.until("a snapshot is written", 3_000, |trio| trio.nodes[node].answers.contains_key(&ticket));
+        self.until("a snapshot is written", 3_000, |trio| {
+            trio.nodes[node].answers.contains_key(&ticket)
+        });
     }
 
     pub(super) fn stop(&mut self, node: usize) {
@@ -225,7 +228,11 @@ fn run() -> Recording {
     // Entries of all sizes, one by one and in batches, through all nodes. Segments fill up.
     trio.have_lead(0);
     for n in 0..50 {
-        trio.write(usize::try_from(n % 3).expect("small"), n, 10 + 79 * usize::try_from(n).expect("small"));
+        trio.write(
+            usize::try_from(n % 3).expect("small"),
+            n,
+            10 + 79 * usize::try_from(n).expect("small"),
+        );
     }
     for batch in 0..6 {
         (0..4).for_each(|n| _ = trio.set(0, 100 + 4 * batch + n, 700));
@@ -295,14 +302,18 @@ fn run() -> Recording {
     let engine = trio.engine(0).expect("it runs");
     assert!(engine.burden().log < engine.status().log_bytes, "entries were released from memory");
     trio.witness.count("rot after a release from memory");
-    let files: Vec<FileName> = trio.nodes[0].directory.contents().into_iter().map(|(file, _)| file).collect();
-    let segment = files.iter().copied().find(|file| trio.holds_flush(*file)).expect("a segment is there");
+    let files: Vec<FileName> =
+        trio.nodes[0].directory.contents().into_iter().map(|(file, _)| file).collect();
+    let segment =
+        files.iter().copied().find(|file| trio.holds_flush(*file)).expect("a segment is there");
     trio.rot(segment, 30);
-    let files: Vec<FileName> = trio.nodes[0].directory.contents().into_iter().map(|(file, _)| file).collect();
+    let files: Vec<FileName> =
+        trio.nodes[0].directory.contents().into_iter().map(|(file, _)| file).collect();
     let snapshot = files.into_iter().find(|file| matches!(file, FileName::Snapshot(_)));
     trio.rot(snapshot.expect("a snapshot is there"), 100);
     trio.rot(FileName::Superblock, 100);
-    let rotten = trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
+    let rotten =
+        trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
     assert_eq!(rotten, 3, "each corruption is reported");
     for n in 0..40 {
         trio.write(0, 800 + n, 3_400);
@@ -315,6 +326,7 @@ fn run() -> Recording {
 impl Trio<Recorder> {
     fn holds_flush(&self, file: FileName) -> bool {
         let content = self.nodes[0].directory.content(file);
-        matches!(file, FileName::Segment(_)) && content.is_some_and(|bytes| bytes.starts_with(b"dkvflush"))
+        matches!(file, FileName::Segment(_))
+            && content.is_some_and(|bytes| bytes.starts_with(b"dkvflush"))
     }
 }

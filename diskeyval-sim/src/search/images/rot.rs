@@ -1,6 +1,6 @@
-//! Corrupts a node's files: each byte in turn is changed, sectors are zeroed or swapped, files are truncated,
-//! deleted, or replaced by another node's. A node must find everything that it has acknowledged, or name the
-//! damaged file. It must never accept a shorter log or an older vote.
+//! Corrupts a node's files: each byte in turn is changed, sectors are zeroed or swapped, files are
+//! truncated, deleted, or replaced by another node's. A node must find everything that it has
+//! acknowledged, or name the damaged file. It must never accept a shorter log or an older vote.
 
 use core::ops::ControlFlow;
 use std::collections::BTreeMap;
@@ -175,7 +175,8 @@ fn judge(
             _ => {}
         }
         let end = alone(bed, settings, harm.done_to(bed, whole), harm, case)?;
-        if wanted.only.is_some() || (wanted.cluster > 0 && case.is_multiple_of(wanted.every * wanted.cluster))
+        if wanted.only.is_some()
+            || (wanted.cluster > 0 && case.is_multiple_of(wanted.every * wanted.cluster))
         {
             clusters += 1;
             in_cluster(bed, harm)?;
@@ -223,20 +224,23 @@ fn alone(
     if bed.incarnation != Some(found.incarnation) {
         return Err(format!("D2: it is another now: {}", found.incarnation));
     }
-    found.judge(core::slice::from_ref(&bed.promised), &bed.agreed).map_err(|what| format!("D2, {what}"))?;
+    found
+        .judge(core::slice::from_ref(&bed.promised), &bed.agreed)
+        .map_err(|what| format!("D2, {what}"))?;
     match open(settings, seed + 1, &mut directory, |_, _, _| {}) {
         Outcome::Open(again) if again == found => Ok(ALL_THERE),
         other => Err(format!("D2: the second time it comes to {other:?}")),
     }
 }
 
-/// Starts a whole cluster. If only the first node is damaged, the others have all data and admit it again.
+/// Starts a whole cluster. If only the first node is damaged, the others have all data and admit it
+/// again.
 fn in_cluster(bed: &Bed, harm: Harm) -> Result<&'static str, String> {
     let mut trio = Trio::new(Nobody, 1_000);
     for node in 0..NODES {
         let whole = bed.directory(node);
-        let is_hit =
-            matches!(harm, Harm::Everywhere { .. }) || (node == 0 && !matches!(harm, Harm::Running { .. }));
+        let is_hit = matches!(harm, Harm::Everywhere { .. })
+            || (node == 0 && !matches!(harm, Harm::Running { .. }));
         trio.nodes[node].directory = if is_hit { harm.done_to(bed, &whole) } else { whole };
         trio.start(node);
     }
@@ -257,7 +261,9 @@ fn in_cluster(bed: &Bed, harm: Harm) -> Result<&'static str, String> {
     let is_out: Vec<bool> = trio.nodes.iter().map(|node| node.is_out()).collect();
     for (place, node) in trio.nodes.iter().enumerate() {
         let told = node.events.iter().find_map(|event| match event {
-            Event::Damaged(damage) if !harm.is_named_by(damage.file, bed) => Some(damage.to_string()),
+            Event::Damaged(damage) if !harm.is_named_by(damage.file, bed) => {
+                Some(damage.to_string())
+            }
             _ => None,
         });
         if let Some(told) = told {
@@ -275,12 +281,17 @@ fn in_cluster(bed: &Bed, harm: Harm) -> Result<&'static str, String> {
     check_keys(&mut trio, bed)?;
     if is_out.contains(&true) {
         let is_halted = trio.nodes.iter().any(|node| node.halted.is_some());
-        return if is_halted { Ok(TYPED) } else { Err("D2: a damaged node is not taken in again".into()) };
+        return if is_halted {
+            Ok(TYPED)
+        } else {
+            Err("D2: a damaged node is not taken in again".into())
+        };
     }
     Ok(if trio.nodes.iter().any(|node| node.has_reset()) { TAKEN_IN } else { ALL_THERE })
 }
 
-/// Checks that all nodes that take part have everything that was acknowledged, and that they make progress.
+/// Checks that all nodes that take part have everything that was acknowledged, and that they make
+/// progress.
 fn check_keys(trio: &mut Trio<Nobody>, bed: &Bed) -> Result<(), String> {
     let up = |trio: &Trio<Nobody>, node: usize| !trio.nodes[node].is_out();
     let serves = |trio: &Trio<Nobody>| {
@@ -324,7 +335,8 @@ fn while_it_runs(
         return Ok("the file is not there any more");
     }
     trio.run(40_000);
-    let told = trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
+    let told =
+        trio.nodes[0].events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
     // The superblock is repaired in place.
     let to_quarantine = if file == FileName::Superblock { 0 } else { told };
     if to_quarantine != trio.nodes[0].directory.set_aside() {
@@ -348,7 +360,11 @@ fn while_it_runs(
 }
 
 /// Calls a function for every kind of damage.
-fn each_harm(bed: &Bed, wanted: &Wanted, take: &mut dyn FnMut(Harm) -> ControlFlow<()>) -> ControlFlow<()> {
+fn each_harm(
+    bed: &Bed,
+    wanted: &Wanted,
+    take: &mut dyn FnMut(Harm) -> ControlFlow<()>,
+) -> ControlFlow<()> {
     let mut nth = 0u64;
     for (file, bytes) in &bed.files[0] {
         let file = *file;
@@ -424,7 +440,8 @@ impl Harm {
     fn leaves_a_slot(self) -> bool {
         matches!(
             self,
-            Harm::Flip { file: FileName::Superblock, .. } | Harm::Zero { file: FileName::Superblock, .. }
+            Harm::Flip { file: FileName::Superblock, .. }
+                | Harm::Zero { file: FileName::Superblock, .. }
         )
     }
 
@@ -460,7 +477,9 @@ impl Harm {
                 directory.flip(file, at, bits);
             }
             Harm::Lose { file } => directory.replace(file, None),
-            Harm::Foreign { file, of } => directory.replace(file, bed.content(of, file).map(<[u8]>::to_vec)),
+            Harm::Foreign { file, of } => {
+                directory.replace(file, bed.content(of, file).map(<[u8]>::to_vec))
+            }
             Harm::Zero { file, at } => directory.damage(file, at, &[0; SECTOR]),
             Harm::Swap { file, one, other } => {
                 let bytes = directory.content(file).unwrap_or_default();

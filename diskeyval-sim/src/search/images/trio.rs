@@ -1,13 +1,14 @@
-//! Three nodes in lock-step. In each step of a millisecond, every disk carries out one operation, messages of
-//! the previous step arrive, and every node with something to do takes a turn. Nothing is random.
+//! Three nodes in lock-step. In each step of a millisecond, every disk carries out one operation,
+//! messages of the previous step arrive, and every node with something to do takes a turn. Nothing
+//! is random.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Command, Config, DialError, DiskOp, Effect, Engine, Event, Fault, Input, Instant, NodeId, OpId,
-    Persistence, Request, Seed, Settings,
+    Answer, Command, Config, DialError, DiskOp, Effect, Engine, Event, Fault, Input, Instant,
+    NodeId, OpId, Persistence, Request, Seed, Settings,
 };
 use diskeyval_proto::Record;
 use diskeyval_proto::testkit::{self, World};
@@ -68,7 +69,8 @@ impl Node {
 /// Returns the settings of a node.
 pub(super) fn settings(node: usize) -> Settings {
     let name = |node: usize| format!("n{}", node + 1);
-    let mut config = Config::new(&name(node)).expect("a good name").listen(&name(node), 1).bootstrap();
+    let mut config =
+        Config::new(&name(node)).expect("a good name").listen(&name(node), 1).bootstrap();
     for peer in (0..NODES).filter(|peer| *peer != node) {
         config = config.peer(&name(peer), &name(peer), 1).expect("a good name");
     }
@@ -95,14 +97,16 @@ impl<W: Witness> Trio<W> {
 
     pub(super) fn start(&mut self, node: usize) {
         self.seed += 1;
-        self.world.nodes[node].engine = Some(Engine::open(settings(node), Seed::from_u64(self.seed)));
+        self.world.nodes[node].engine =
+            Some(Engine::open(settings(node), Seed::from_u64(self.seed)));
         let this = &mut self.nodes[node];
         this.began = self.now;
         this.halted = None;
         this.events.clear();
     }
 
-    /// Kills its process. What it has written stays in the cache of the machine; queued operations are lost.
+    /// Kills its process. What it has written stays in the cache of the machine; queued operations
+    /// are lost.
     pub(super) fn kill(&mut self, node: usize) {
         self.nodes[node].queue.clear();
         self.nodes[node].answers.clear();
@@ -157,8 +161,11 @@ impl<W: Witness> Trio<W> {
     fn turn(&mut self, node: usize) {
         // The clock of a process starts with it.
         self.world.now = Instant::from_nanos((self.now - self.nodes[node].began) * 1_000_000);
-        let testkit::Node { engine: Some(engine), inbox, .. } = &self.world.nodes[node] else { return };
-        if inbox.is_empty() && engine.deadline().is_none_or(|deadline| deadline.at > self.world.now) {
+        let testkit::Node { engine: Some(engine), inbox, .. } = &self.world.nodes[node] else {
+            return;
+        };
+        if inbox.is_empty() && engine.deadline().is_none_or(|deadline| deadline.at > self.world.now)
+        {
             return;
         }
         let effects = self.world.turn(node);

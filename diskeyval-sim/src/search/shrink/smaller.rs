@@ -1,5 +1,5 @@
-//! Proposes smaller variants of a failing plan, one by one. The caller reports whether each of them fails,
-//! too.
+//! Proposes smaller variants of a failing plan, one by one. The caller reports whether each of them
+//! fails, too.
 
 use core::time::Duration;
 
@@ -129,7 +129,9 @@ impl Smaller {
                 plan.setting.hostile = plan.setting.hostile.min(last + Duration::from_micros(1));
             }
             Stage::Halved { place, .. } => {
-                if let Some(lasting) = plan.deeds.get_mut(place).and_then(|deed| deed.what.lasting_mut()) {
+                if let Some(lasting) =
+                    plan.deeds.get_mut(place).and_then(|deed| deed.what.lasting_mut())
+                {
                     let halved = (*lasting / 2).max(Duration::from_millis(1));
                     *lasting = whole_micros(halved).min(*lasting);
                 }
@@ -189,11 +191,15 @@ mod tests {
 
     #[test]
     fn shrinking_leaves_only_what_matters() {
-        let wishes = Wishes { faults: Some(vec![Fault::Crash, Fault::Freeze]), ..Wishes::default() };
+        let wishes =
+            Wishes { faults: Some(vec![Fault::Crash, Fault::Freeze]), ..Wishes::default() };
         let plan = draw(&mut Choices::from_seed(4), &wishes);
         let long = Duration::from_millis(10);
-        let is_long = |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.lasting > long);
-        assert!(plan.deeds.len() > 100 && plan.deeds.iter().filter(|deed| is_long(deed)).count() > 5);
+        let is_long =
+            |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.lasting > long);
+        assert!(
+            plan.deeds.len() > 100 && plan.deeds.iter().filter(|deed| is_long(deed)).count() > 5
+        );
         // It fails if at least two faults last for more than 10 ms.
         let mut smaller = Smaller::than(plan);
         let mut tried = 0;

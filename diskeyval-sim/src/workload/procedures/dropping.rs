@@ -18,7 +18,8 @@ pub(super) const ALL: &[&str] = &["dropped write", "dropped lock"];
 /// The time to live of a lock that is dropped. Its release must not wait for that.
 const TTL: Duration = Duration::from_secs(15);
 
-/// A process that has written so often, with a pause before each write, has had enough contact to release a lock.
+/// A process that has written so often, with a pause before each write, has had enough contact to
+/// release a lock.
 const CONTACTS: u32 = 4;
 const CONTACT_PAUSE: Duration = Duration::from_millis(600);
 
@@ -31,7 +32,8 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(cancel_holders(handle.clone(), place, choices(22), book.clone()));
 }
 
-/// Runs a future, and drops it at one of its first await points or after a while. Returns its result if it has ended before.
+/// Runs a future, and drops it at one of its first await points or after a while. Returns its
+/// result if it has ended before.
 pub(super) async fn interrupt<T>(
     handle: &Handle,
     choices: &mut Choices<'_>,
@@ -59,7 +61,10 @@ async fn drop_writes(handle: Handle, place: Place, mut choices: Choices<'static>
             match kind {
                 0 => handle.set(&key, &old).await.map(drop),
                 1 => handle.batch([Op::set(&key, &old)]).await.map(drop),
-                _ => handle.update(&key, |_| format!("v{}", book.borrow_mut().unique())).await.map(drop),
+                _ => handle
+                    .update(&key, |_| format!("v{}", book.borrow_mut().unique()))
+                    .await
+                    .map(drop),
             }
         };
         interrupt(&handle, &mut choices, write).await;
@@ -69,7 +74,9 @@ async fn drop_writes(handle: Handle, place: Place, mut choices: Choices<'static>
             if found.as_deref() != Some(new.as_bytes()) {
                 book.borrow_mut().blame(
                     "H8",
-                    format!("{place} has dropped a write, which then replaces its later one, {new}"),
+                    format!(
+                        "{place} has dropped a write, which then replaces its later one, {new}"
+                    ),
                 );
             }
             book.borrow_mut().complete("dropped write");
@@ -77,7 +84,8 @@ async fn drop_writes(handle: Handle, place: Place, mut choices: Choices<'static>
     }
 }
 
-/// Drops a call that takes a lock, or the lock. Once the process has contact, nobody may hold that lock.
+/// Drops a call that takes a lock, or the lock. Once the process has contact, nobody may hold that
+/// lock.
 async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     loop {
         let name = format!("d{}", book.borrow_mut().unique());
@@ -112,7 +120,8 @@ fn long_queue(handle: &Handle, choices: &mut Choices<'_>) -> Vec<Pending<BatchRe
     (0..*choices.pick(&[0, 0, 2, 4])).map(|_| handle.batch(vec![Op::delete("none"); 100])).collect()
 }
 
-/// Drops several writes and then their lock, after a long queue. The writes have to take effect in order and under the lock, or never.
+/// Drops several writes and then their lock, after a long queue. The writes have to take effect in
+/// order and under the lock, or never.
 async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     const TTL: Duration = Duration::from_secs(3);
     while !book.borrow().is_calm {
@@ -133,7 +142,10 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
                 interrupt(&handle, &mut choices, write).await;
             }
         }
-        drop(handle.batch([Op::check_none(format!("lock/{}/{name}/", name.len())), Op::set(&late, value())]));
+        drop(handle.batch([
+            Op::check_none(format!("lock/{}/{name}/", name.len())),
+            Op::set(&late, value()),
+        ]));
         let expires_at = handle.now() + lock.lease().remaining();
         drop(lock);
         for other in others {
@@ -146,14 +158,18 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
             revisions.extend(read.await.ok().flatten().map(|found| found.revision));
         }
         if !revisions.is_sorted() {
-            book.borrow_mut()
-                .blame("H8", format!("{place} has dropped writes, which get the revisions {revisions:?}"));
+            book.borrow_mut().blame(
+                "H8",
+                format!("{place} has dropped writes, which get the revisions {revisions:?}"),
+            );
         }
         let is_late = matches!(handle.get_with(late, Read::Local).await, Ok(Some(_)));
         if is_late && handle.now() < expires_at && book.borrow().has_even_clocks {
             book.borrow_mut().blame(
                 "H8",
-                format!("{place} has dropped a write, which takes effect after its release of {name}"),
+                format!(
+                    "{place} has dropped a write, which takes effect after its release of {name}"
+                ),
             );
         }
     }

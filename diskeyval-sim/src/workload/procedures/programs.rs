@@ -86,7 +86,8 @@ async fn work_unaware(handle: Handle, mut choices: Choices<'static>) {
 
 /// Takes part in an election for a while, as a loop with `select!` and a tick does.
 async fn take_part(handle: &Handle, choices: &mut Choices<'_>) -> Result<Option<Lock>, Error> {
-    let (mut campaign, end) = (handle.campaign("one", Duration::from_millis(600)), handle.now() + CANDIDATE);
+    let (mut campaign, end) =
+        (handle.campaign("one", Duration::from_millis(600)), handle.now() + CANDIDATE);
     while handle.now() < end {
         if let Some(elected) = handle.within(span(choices, 500), campaign.next()).await {
             return elected.transpose();
@@ -95,7 +96,8 @@ async fn take_part(handle: &Handle, choices: &mut Choices<'_>) -> Result<Option<
     Ok(None)
 }
 
-/// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or fail to renew its lease.
+/// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or
+/// fail to renew its lease.
 async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     let name = format!("of-{place}");
     loop {
@@ -105,12 +107,14 @@ async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
         };
         let key = format!("lock/{}/{name}/{:016x}", name.len(), lock.lease().id().0);
         if handle.delete(key).await.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
-            book.borrow_mut().blame("H7", format!("{place} still holds a lock whose key was deleted"));
+            book.borrow_mut()
+                .blame("H7", format!("{place} still holds a lock whose key was deleted"));
         }
     }
 }
 
-/// Counts by updates, often several at once, so that they travel as a chain. Some are late, some are dropped, and some only look at the number.
+/// Counts by updates, often several at once, so that they travel as a chain. Some are late, some
+/// are dropped, and some only look at the number.
 async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     loop {
         let at_once = *choices.pick(&[1, 1, 2, 5]);
@@ -122,11 +126,15 @@ async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book
                     handle.sleep(span(&mut choices, 60)).await;
                 }
                 match kind {
-                    0 => drop(interrupt(handle, &mut choices, count_once(handle, place, book)).await),
+                    0 => {
+                        drop(interrupt(handle, &mut choices, count_once(handle, place, book)).await)
+                    }
                     1 => {
                         let read = count_reader(place, book);
                         _ = handle
-                            .transaction(|keys| keys.get("count").map(|found| read(found.as_deref())))
+                            .transaction(|keys| {
+                                keys.get("count").map(|found| read(found.as_deref()))
+                            })
                             .await;
                     }
                     2 | 3 => count_with_id(handle, place, book).await,
@@ -148,14 +156,16 @@ pub(super) async fn join(mut futures: Vec<Pin<Box<impl Future<Output = ()>>>>) {
     all.await;
 }
 
-/// Returns a function that reads the count in a call that begins now, and checks that it has all updates that are acknowledged.
+/// Returns a function that reads the count in a call that begins now, and checks that it has all
+/// updates that are acknowledged.
 fn count_reader(place: Place, book: &Shared) -> impl Fn(Option<&[u8]>) -> u64 {
     let acknowledged = book.borrow().highest("update");
     move |found| {
         let seen = number(found.unwrap_or_default());
         if seen < acknowledged {
             let what = format!(
-                "a transaction of {place} sees the number {seen}, after {acknowledged} was acknowledged"
+                "a transaction of {place} sees the number {seen}, after {acknowledged} was \
+                 acknowledged"
             );
             book.borrow_mut().blame("H3", what);
         }
@@ -179,7 +189,8 @@ async fn count_with_id(handle: &Handle, place: Place, book: &Shared) {
     let (read, id) = (count_reader(place, book), format!("request/{}", book.borrow_mut().unique()));
     let counted = handle.transaction(|keys| {
         if keys.get(&id)?.is_some() {
-            book.borrow_mut().blame("H3", format!("a transaction of {place} runs again after its commit"));
+            book.borrow_mut()
+                .blame("H3", format!("a transaction of {place} runs again after its commit"));
         }
         let next = read(keys.get("count")?.as_deref()) + 1;
         ["count", &id]
@@ -192,7 +203,8 @@ async fn count_with_id(handle: &Handle, place: Place, book: &Shared) {
     }
 }
 
-/// Returns the number at the beginning of a value. What follows makes the value unique, as the rules of the store expect.
+/// Returns the number at the beginning of a value. What follows makes the value unique, as the
+/// rules of the store expect.
 pub(super) fn number(text: &[u8]) -> u64 {
     let digits = text.iter().take_while(|byte| byte.is_ascii_digit());
     digits.fold(0, |number, digit| number * 10 + u64::from(digit - b'0'))
@@ -220,7 +232,9 @@ async fn keep_copy(handle: Handle, place: Place, book: Shared) {
         let mut copy = BTreeMap::new();
         while let Some(event) = watcher.next().await {
             match event {
-                WatchEvent::Update(update) => drop(copy.insert(update.key.to_vec(), update.revision)),
+                WatchEvent::Update(update) => {
+                    drop(copy.insert(update.key.to_vec(), update.revision))
+                }
                 _ => copy.clear(),
             }
             if watcher.is_complete() {

@@ -1,6 +1,8 @@
-//! Programs whose transactions count ranges, add and append: seats with a limit, a tally, and a feed.
+//! Programs whose transactions count ranges, add and append: seats with a limit, a tally, and a
+//! feed.
 //!
-//! Each transaction reports what its function has seen, and the model of the store checks that (E10).
+//! Each transaction reports what its function has seen, and the model of the store checks that
+//! (E10).
 
 mod feed;
 mod seats;
@@ -65,7 +67,8 @@ pub(super) fn begin(
     process.spawn(feed::follow(caller, choices(4)));
 }
 
-/// Makes calls again and again, often several at once, so that they travel as a chain. Some are dropped.
+/// Makes calls again and again, often several at once, so that they travel as a chain. Some are
+/// dropped.
 async fn repeat(
     caller: Caller,
     mut choices: Choices<'static>,
@@ -77,7 +80,8 @@ async fn repeat(
         let at_once = *choices.pick(&[1, 1, 2, 4]);
         let one = |_| {
             let mut own = Choices::from_seed(choices.below(u64::MAX));
-            let mut drops = choices.chance(1, 10).then(|| Choices::from_seed(choices.below(u64::MAX)));
+            let mut drops =
+                choices.chance(1, 10).then(|| Choices::from_seed(choices.below(u64::MAX)));
             let (caller, call) = (&caller, &call);
             Box::pin(async move {
                 let result = match &mut drops {
@@ -120,8 +124,12 @@ impl Caller {
 
     fn note_error(&self, error: &Error) {
         match error {
-            Error::Refused(Refusal::NotYet { .. }) => self.cover("ranges: refused beside the release before"),
-            Error::Refused(Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched) => {
+            Error::Refused(Refusal::NotYet { .. }) => {
+                self.cover("ranges: refused beside the release before")
+            }
+            Error::Refused(
+                Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
+            ) => {
                 self.blame("H19", &format!("makes a valid call, and is told: {error}"));
             }
             _ => {}
@@ -135,7 +143,8 @@ impl Caller {
     ) -> Result<Option<Commit>, Error> {
         let since = self.book.borrow().ranges.revision;
         let observe = |transaction: &mut Transaction| {
-            let mut observed = Observed { transaction, sighting: Sighting { since, ..Sighting::default() } };
+            let mut observed =
+                Observed { transaction, sighting: Sighting { since, ..Sighting::default() } };
             body(&mut observed).map(|()| observed.sighting)
         };
         let (mut sighting, commit) = self.handle.transaction_with_commit(observe).await?;
@@ -147,7 +156,8 @@ impl Caller {
     }
 }
 
-/// A transaction that notes its reads and changes. Additions and appends go to `transaction` itself.
+/// A transaction that notes its reads and changes. Additions and appends go to `transaction`
+/// itself.
 struct Observed<'t> {
     transaction: &'t mut Transaction,
     sighting: Sighting,
@@ -155,7 +165,11 @@ struct Observed<'t> {
 
 impl Observed<'_> {
     fn note(&mut self, range: KeyRange, seen: Seen) {
-        self.sighting.readings.push(Reading { range, changes: self.sighting.changes.clone(), seen });
+        self.sighting.readings.push(Reading {
+            range,
+            changes: self.sighting.changes.clone(),
+            seen,
+        });
     }
 
     fn get(&mut self, key: impl IntoBytes) -> Result<Option<Bytes>, Error> {
@@ -172,7 +186,12 @@ impl Observed<'_> {
         Ok(count)
     }
 
-    fn range(&mut self, range: KeyRange, reversed: bool, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
+    fn range(
+        &mut self,
+        range: KeyRange,
+        reversed: bool,
+        limit: usize,
+    ) -> Result<Vec<(Bytes, Bytes)>, Error> {
         let scan = Scan::from(range.clone()).limit(limit);
         let pairs = self.transaction.range(if reversed { scan.reversed() } else { scan })?;
         self.note(range, Seen::Pairs { pairs: pairs.clone(), reversed, limit });

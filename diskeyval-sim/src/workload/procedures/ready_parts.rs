@@ -1,4 +1,5 @@
-//! Programs that move money between accounts by transactions, and read the accounts by mirrors and watches.
+//! Programs that move money between accounts by transactions, and read the accounts by mirrors and
+//! watches.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
@@ -43,8 +44,10 @@ fn balance(value: Option<impl AsRef<[u8]>>) -> u64 {
 /// Checks that no money has come or gone.
 fn check_sum(book: &Shared, rule: &'static str, who: &str, balances: &[u64]) {
     if balances.iter().sum::<u64>() != ACCOUNTS * OPENING_BALANCE {
-        book.borrow_mut()
-            .blame(rule, format!("{who} sees the balances {balances:?}, which were never so together"));
+        book.borrow_mut().blame(
+            rule,
+            format!("{who} sees the balances {balances:?}, which were never so together"),
+        );
     }
 }
 
@@ -53,8 +56,14 @@ async fn transfer(handle: Handle, place: Place, mut choices: Choices<'static>, b
     let who = format!("a transaction of {place}");
     loop {
         let at_once = *choices.pick(&[1, 1, 1, 3]);
-        let one =
-            |_| Box::pin(transfer_once(&handle, &who, Choices::from_seed(choices.below(u64::MAX)), &book));
+        let one = |_| {
+            Box::pin(transfer_once(
+                &handle,
+                &who,
+                Choices::from_seed(choices.below(u64::MAX)),
+                &book,
+            ))
+        };
         join((0..at_once).map(one).collect()).await;
         handle.sleep(span(&mut choices, 600)).await;
     }
@@ -94,10 +103,14 @@ async fn read_mirror(handle: Handle, place: Place, mut choices: Choices<'static>
         };
         // What was committed at earlier times of this process.
         let mut earlier = VecDeque::new();
-        while !matches!(handle.within(span(&mut choices, 300), mirror.changed()).await, Some(Err(_))) {
+        while !matches!(
+            handle.within(span(&mut choices, 300), mirror.changed()).await,
+            Some(Err(_))
+        ) {
             let (view, age, now) = (mirror.view(), mirror.age(), handle.now());
-            let balances: Vec<u64> =
-                (0..ACCOUNTS).map(|account| balance(view.get(key(account)).ok().flatten())).collect();
+            let balances: Vec<u64> = (0..ACCOUNTS)
+                .map(|account| balance(view.get(key(account)).ok().flatten()))
+                .collect();
             check_sum(&book, "H10", &who, &balances);
             let mut book = book.borrow_mut();
             earlier.push_back((now, book.accounts_changed));
@@ -105,7 +118,10 @@ async fn read_mirror(handle: Handle, place: Place, mut choices: Choices<'static>
                 if view.revision() < revision && book.has_even_clocks {
                     book.blame(
                         "H11",
-                        format!("{who} is {age:?} old, and lacks the revision {revision}, which is older"),
+                        format!(
+                            "{who} is {age:?} old, and lacks the revision {revision}, which is \
+                             older"
+                        ),
                     );
                 }
             }

@@ -1,4 +1,5 @@
-//! Redis clients of each node. Each program repeats one round, which ends early at an error or a closed connection.
+//! Redis clients of each node. Each program repeats one round, which ends early at an error or a
+//! closed connection.
 
 use core::time::Duration;
 use std::cell::RefCell;
@@ -16,11 +17,12 @@ use crate::workload::tasks::{Place, Process};
 pub(super) const ALL: &[&str] =
     &["transaction", "script", "watch", "slow script", "expiry", "edit", "hot key"];
 
-/// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a number would come again.
-const MOVE: &str = "local from, to = KEYS[1], KEYS[2] \
-    if redis.call('exists', to) == 1 then from, to = to, from end \
-    local moves = (redis.call('getdel', from) or '0'):match('%d+') + 1 \
-    return redis.call('set', to, moves .. '-' .. ARGV[1], 'nx') and moves";
+/// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a
+/// number would come again.
+const MOVE: &str = "local from, to = KEYS[1], KEYS[2] if redis.call('exists', to) == 1 then from, \
+                    to = to, from end local moves = (redis.call('getdel', from) or \
+                    '0'):match('%d+') + 1 return redis.call('set', to, moves .. '-' .. ARGV[1], \
+                    'nx') and moves";
 
 /// The number of clients of a node that run [`MOVE`] at once.
 const MOVERS: usize = 3;
@@ -28,7 +30,8 @@ const MOVERS: usize = 3;
 /// A value of this size is changed by patches.
 const LARGE: usize = 1100;
 
-/// A node without a leader is looked at so often. After [`LOOKS`] times it has disconnected its clients.
+/// A node without a leader is looked at so often. After [`LOOKS`] times it has disconnected its
+/// clients.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 const LOOKS: u32 = 32;
 
@@ -103,7 +106,8 @@ impl Client {
         self.book.borrow_mut().blame(rule, format!("at {}, {what}", self.place));
     }
 
-    /// Returns `None` for an error. If the cluster takes no batches yet, that refusal completes the round.
+    /// Returns `None` for an error. If the cluster takes no batches yet, that refusal completes the
+    /// round.
     fn accept<'a>(&self, program: &'static str, reply: &'a Reply) -> Option<&'a Reply> {
         if matches!(reply, Reply::Error(why) if why.contains("takes no batches")) {
             self.book.borrow_mut().complete(program);
@@ -114,16 +118,19 @@ impl Client {
     /// Counts by a transaction that reads first, and reads both keys that such transactions change.
     async fn count_by_transaction(&self) -> Option<()> {
         let client = self.port.connect();
-        let [Reply::Text(_), Reply::Array(values)] = client.ask(["WATCH a b", "MGET a b"]).await? else {
+        let [Reply::Text(_), Reply::Array(values)] = client.ask(["WATCH a b", "MGET a b"]).await?
+        else {
             return None;
         };
         if values[0] != values[1] {
             self.blame("H5", &format!("two keys that only change together are read as {values:?}"));
         }
-        let next = if let Reply::Text(value) = &values[0] { number(value.as_bytes()) + 1 } else { 1 };
+        let next =
+            if let Reply::Text(value) = &values[0] { number(value.as_bytes()) + 1 } else { 1 };
         let value = format!("{next}-{}", self.unique());
-        let [.., done] =
-            client.ask(["MULTI", &format!("SET a {value}"), &format!("SET b {value}"), "EXEC"]).await?;
+        let [.., done] = client
+            .ask(["MULTI", &format!("SET a {value}"), &format!("SET b {value}"), "EXEC"])
+            .await?;
         if let Reply::Array(_) = self.accept("transaction", &done)? {
             self.book.borrow_mut().counted("transaction", next);
         }
@@ -137,23 +144,32 @@ impl Client {
         }
         for mover in &movers {
             match mover.next().await.as_ref().and_then(|reply| self.accept("script", reply)) {
-                Some(Reply::Number(moves)) => self.book.borrow_mut().counted("script", moves.unsigned_abs()),
-                Some(_) => self.blame("H6", "a value that scripts move between two keys is in both"),
+                Some(Reply::Number(moves)) => {
+                    self.book.borrow_mut().counted("script", moves.unsigned_abs())
+                }
+                Some(_) => {
+                    self.blame("H6", "a value that scripts move between two keys is in both")
+                }
                 None => {}
             }
         }
     }
 
-    /// Watches an absent key, which the program then sets and deletes: before `EXEC`, or at the same time.
+    /// Watches an absent key, which the program then sets and deletes: before `EXEC`, or at the
+    /// same time.
     async fn watch_absent_key(&mut self) -> Option<()> {
         let (client, id) = (self.port.connect(), self.unique());
         let (watched, written) = (format!("absent/{id}"), format!("watcher/{}", self.place));
         // Below level 3, a commit cannot see what happens during `EXEC`.
         let status = self.handle.status().await.ok()?;
         self.is_of_level_three |= status.level == 3 && status.last_applied == status.last_index;
-        let [Reply::Text(_)] = client.ask([&format!("WATCH {watched}")]).await? else { return None };
-        let come_and_go =
-            || self.handle.batch([Op::set(watched.clone(), format!("w{id}")), Op::delete(watched.clone())]);
+        let [Reply::Text(_)] = client.ask([&format!("WATCH {watched}")]).await? else {
+            return None;
+        };
+        let come_and_go = || {
+            self.handle
+                .batch([Op::set(watched.clone(), format!("w{id}")), Op::delete(watched.clone())])
+        };
         if self.choices.chance(1, 3) {
             self.handle.set(watched.clone(), format!("w{id}")).await.ok()?;
             self.handle.delete(watched.clone()).await.ok()?;
@@ -173,7 +189,10 @@ impl Client {
                     && committed.value == value
                     && changed.ok()?.revision < committed.revision
                 {
-                    self.blame("H12", "a transaction commits after a watched key has come and gone");
+                    self.blame(
+                        "H12",
+                        "a transaction commits after a watched key has come and gone",
+                    );
                 }
             }
         }
@@ -181,11 +200,14 @@ impl Client {
         Some(())
     }
 
-    /// Changes a large value by several commands of one transaction, while another client listens to the events of its key.
+    /// Changes a large value by several commands of one transaction, while another client listens
+    /// to the events of its key.
     async fn edit_and_listen(&self) -> Option<()> {
         let (editor, subscriber, id) = (self.port.connect(), self.port.connect(), self.unique());
         let (key, value) = (format!("edited/{id}"), format!("{id:-<LARGE$}"));
-        let [Reply::Array(_)] = subscriber.ask([&format!("SUBSCRIBE __keyspace@0__:{key}")]).await? else {
+        let [Reply::Array(_)] =
+            subscriber.ask([&format!("SUBSCRIBE __keyspace@0__:{key}")]).await?
+        else {
             return None;
         };
         let [set] = editor.ask([&format!("SET {key} {value}")]).await?;
@@ -212,7 +234,8 @@ impl Client {
         Some(())
     }
 
-    /// Runs a script inside of a transaction, at times on a machine that is too slow for the script.
+    /// Runs a script inside of a transaction, at times on a machine that is too slow for the
+    /// script.
     async fn run_slow_script(&mut self) -> Option<()> {
         let (client, key) = (self.port.connect(), format!("slow/{}", self.place));
         let (set, script) =
@@ -243,14 +266,18 @@ impl Client {
         let [Reply::Number(before @ 300..)] = client.ask([&ttl]).await? else { return None };
         self.port.step_date(STEP, self.choices.chance(1, 2));
         let [Reply::Number(left)] = client.ask([&ttl]).await? else { return None };
-        // A faulty clock says nothing about the time that has passed. No fault lasts for an eighth of the time to live.
+        // A faulty clock says nothing about the time that has passed. No fault lasts for an eighth
+        // of the time to live.
         let passed = if self.book.borrow().has_even_clocks {
             self.handle.now().since(began) * 2 + Duration::from_secs(3)
         } else {
             TTL / 8
         };
         if left.abs_diff(before) > passed.as_secs() {
-            self.blame("H14", &format!("a key of {before} s has {left} s left after the clock was set"));
+            self.blame(
+                "H14",
+                &format!("a key of {before} s has {left} s left after the clock was set"),
+            );
         }
         self.book.borrow_mut().complete("expiry");
         Some(())
@@ -263,7 +290,9 @@ impl Client {
                 loop {
                     reported.borrow_mut().revision = Some(watcher.position().revision());
                     match watcher.next().await {
-                        Some(WatchEvent::Update(update)) => reported.borrow_mut().updates.push(update),
+                        Some(WatchEvent::Update(update)) => {
+                            reported.borrow_mut().updates.push(update)
+                        }
                         Some(_) => reported.borrow_mut().has_gap = true,
                         None => break,
                     }
@@ -281,13 +310,15 @@ impl Client {
         }
     }
 
-    /// Lets several clients set two keys at once, some by a pipeline, and compares their replies with the updates of the watcher.
+    /// Lets several clients set two keys at once, some by a pipeline, and compares their replies
+    /// with the updates of the watcher.
     async fn write_under_watch(&mut self, reported: &RefCell<Reported>) -> Option<()> {
         let (command, mut clients) = (*self.choices.pick(&["SET", "GETSET"]), Vec::new());
         for _ in 0..2 {
             let count = *self.choices.pick(&[1, 1, 2, 5]);
             let values: Vec<String> = (0..count).map(|_| format!("h{}", self.unique())).collect();
-            let request = |value| format!("{command} {HOT}{} {value}", self.choices.pick(&["a", "a", "b"]));
+            let request =
+                |value| format!("{command} {HOT}{} {value}", self.choices.pick(&["a", "a", "b"]));
             let (client, requests): (_, Vec<String>) =
                 (self.port.connect(), values.iter().map(request).collect());
             client.send(&requests.iter().map(String::as_str).collect::<Vec<_>>());
@@ -299,7 +330,12 @@ impl Client {
                 replies.push((place, value, client.next().await?));
             }
         }
-        let end = self.handle.set(format!("{HOT}end"), format!("h{}", self.unique())).await.ok()?.revision;
+        let end = self
+            .handle
+            .set(format!("{HOT}end"), format!("h{}", self.unique()))
+            .await
+            .ok()?
+            .revision;
         for _ in 0..LOOKS {
             if reported.borrow().revision >= Some(end) {
                 break;
@@ -310,22 +346,30 @@ impl Client {
         (*revision >= Some(end)).then_some(())?;
         let mut last = [0; 2];
         for (place, value, reply) in replies.into_iter().filter(|_| !has_gap) {
-            let sets_it = |update: &&Update| update.value.as_ref().is_some_and(|found| found == value);
+            let sets_it =
+                |update: &&Update| update.value.as_ref().is_some_and(|found| found == value);
             match (&reply, &updates.iter().filter(sets_it).collect::<Vec<_>>()[..]) {
                 (Reply::Error(why), [] | [_]) if why.starts_with("UNKNOWN") => {}
                 (Reply::Error(_), []) => {}
                 (Reply::Text(_) | Reply::Null, [update]) => {
                     let text = |value: &[u8]| Reply::Text(String::from_utf8_lossy(value).into());
-                    let previous = update.previous.as_ref().map_or(Reply::Null, |found| text(&found.value));
+                    let previous =
+                        update.previous.as_ref().map_or(Reply::Null, |found| text(&found.value));
                     if update.revision < last[place] || command == "GETSET" && reply != previous {
-                        self.blame("H18", &format!("the update to {value} is out of order: {reply:?}"));
+                        self.blame(
+                            "H18",
+                            &format!("the update to {value} is out of order: {reply:?}"),
+                        );
                     }
                     last[place] = update.revision;
                 }
                 (_, found) => {
                     self.blame(
                         "H18",
-                        &format!("`{command}` of {value} gets {reply:?}, and has {} updates", found.len()),
+                        &format!(
+                            "`{command}` of {value} gets {reply:?}, and has {} updates",
+                            found.len()
+                        ),
                     );
                 }
             }

@@ -50,7 +50,13 @@ impl Port {
             Instant::ZERO + Duration::from_millis(millis)
         };
         let server = SimulatedRedis::with_script_clock(handle.clone(), FIRST_DATE, clock);
-        let state = State { server, date: FIRST_DATE, inboxes: SmallMap::new(), last_client: 0, waker: None };
+        let state = State {
+            server,
+            date: FIRST_DATE,
+            inboxes: SmallMap::new(),
+            last_client: 0,
+            waker: None,
+        };
         Port { handle: handle.clone(), state: Rc::new(RefCell::new(state)), script_step }
     }
 
@@ -98,7 +104,8 @@ impl Port {
         *date = if is_ahead { *date + step } else { *date - step };
     }
 
-    /// Lets so many milliseconds pass each time a script reads its clock, as on a machine that is overloaded.
+    /// Lets so many milliseconds pass each time a script reads its clock, as on a machine that is
+    /// overloaded.
     pub(super) fn slow_scripts(&self, millis: u64) {
         self.script_step.store(millis, Ordering::Relaxed);
     }
@@ -136,7 +143,8 @@ impl Connection {
         .await
     }
 
-    /// Sends requests together, and returns their replies. `None`: the port has closed the connection.
+    /// Sends requests together, and returns their replies. `None`: the port has closed the
+    /// connection.
     pub(super) async fn ask<const N: usize>(&self, requests: [&str; N]) -> Option<[Reply; N]> {
         self.send(&requests);
         let mut replies = Vec::new();
@@ -177,9 +185,9 @@ impl Reply {
         Some(match line()?.split_at(1) {
             ("$" | "*", "-1") => Reply::Null,
             ("$", _) => Reply::Text(line()?.into()),
-            ("*", count) => {
-                Reply::Array((0..count.parse().ok()?).map(|_: u32| Reply::read(text)).collect::<Option<_>>()?)
-            }
+            ("*", count) => Reply::Array(
+                (0..count.parse().ok()?).map(|_: u32| Reply::read(text)).collect::<Option<_>>()?,
+            ),
             (":", number) => Reply::Number(number.parse().ok()?),
             ("-", error) => Reply::Error(error.into()),
             (_, status) => Reply::Text(status.into()),

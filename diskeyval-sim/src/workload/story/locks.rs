@@ -1,7 +1,7 @@
 //! Follows who holds each lock and lease, and who waits.
 //!
-//! A cycle of waits is only a line of the story, and no violation: two correct replicas can each hold one
-//! shard, and stand by for the other.
+//! A cycle of waits is only a line of the story, and no violation: two correct replicas can each
+//! hold one shard, and stand by for the other.
 
 use core::time::Duration;
 
@@ -93,7 +93,8 @@ impl Locks {
         }
     }
 
-    /// Forgets a lease. Returns what the process has lost, and when, unless it has released a valid lease.
+    /// Forgets a lease. Returns what the process has lost, and when, unless it has released a valid
+    /// lease.
     pub(super) fn ended(
         &mut self,
         at: Time,
@@ -103,7 +104,8 @@ impl Locks {
     ) -> Option<(Time, String)> {
         let lease = self.0.remove(self.find(place, number)?);
         self.pass_on(at, lease.queue.clone());
-        (!is_released || !lease.is_valid(at)).then(|| Some((at.min(lease.valid_until?), lease.loss()?)))?
+        (!is_released || !lease.is_valid(at))
+            .then(|| Some((at.min(lease.valid_until?), lease.loss()?)))?
     }
 
     pub(super) fn stopped(&mut self, place: Place) {
@@ -128,16 +130,19 @@ impl Locks {
             .0
             .iter_mut()
             .filter(|lease| lease.revision.is_some() && lease.queue == queue && lease.is_valid(at));
-        if let Some(first) = waiting.min_by_key(|lease| lease.revision).filter(|first| !first.holds) {
+        if let Some(first) = waiting.min_by_key(|lease| lease.revision).filter(|first| !first.holds)
+        {
             (first.holds, first.since) = (true, at);
         }
     }
 
-    /// Forgets the leases that have expired, and returns those whose living holders have not noticed that.
+    /// Forgets the leases that have expired, and returns those whose living holders have not
+    /// noticed that.
     pub(super) fn expire(&mut self, now: Time) -> Vec<(Time, Place, String)> {
         let expired: Vec<Lease> = self.0.extract_if(.., |lease| !lease.is_valid(now)).collect();
         (0..self.0.len()).for_each(|nth| self.pass_on(now, self.0[nth].queue.clone()));
-        let loss = |lease: Lease| lease.number.and(Some((lease.valid_until?, lease.place, lease.loss()?)));
+        let loss =
+            |lease: Lease| lease.number.and(Some((lease.valid_until?, lease.place, lease.loss()?)));
         expired.into_iter().filter_map(loss).collect()
     }
 
@@ -146,7 +151,9 @@ impl Locks {
     }
 
     fn waiters<'l>(&'l self, holder: &'l Lease) -> impl Iterator<Item = &'l Lease> {
-        self.0.iter().filter(|lease| !lease.holds && lease.number.is_some() && lease.queue == holder.queue)
+        self.0
+            .iter()
+            .filter(|lease| !lease.holds && lease.number.is_some() && lease.queue == holder.queue)
     }
 
     /// Returns a line for each lock, after one for a cycle of waits.
@@ -160,12 +167,18 @@ impl Locks {
                 format!("; waiting: {}", Vec::from_iter(waiters).join(", "))
             };
             let dead = if holder.number.is_none() { "a dead process of " } else { "" };
-            format!("{dead}{} holds {} since {}{waiting}", holder.place, holder.name(), seconds(holder.since))
+            format!(
+                "{dead}{} holds {} since {}{waiting}",
+                holder.place,
+                holder.name(),
+                seconds(holder.since)
+            )
         };
         self.cycle(now).into_iter().chain(self.holders().map(of_lock)).collect()
     }
 
-    /// Tasks are not told apart. So a holder counts as waiting for the first lock that its process has asked for since.
+    /// Tasks are not told apart. So a holder counts as waiting for the first lock that its process
+    /// has asked for since.
     fn cycle(&self, now: Time) -> Option<String> {
         let next = |held: &Lease| {
             let is_under_it = |lease: &&Lease| {
@@ -184,7 +197,12 @@ impl Locks {
             steps.clear();
             let mut held = *first;
             while let Some(wanted) = next(held).filter(|_| steps.len() < self.0.len()) {
-                steps.push(format!("{} holds {} and waits for {}", held.place, held.name(), wanted.name()));
+                steps.push(format!(
+                    "{} holds {} and waits for {}",
+                    held.place,
+                    held.name(),
+                    wanted.name()
+                ));
                 if wanted.ticket == first.ticket {
                     return true;
                 }

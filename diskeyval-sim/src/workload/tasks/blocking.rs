@@ -1,7 +1,7 @@
 //! Runs the closures of `spawn_blocking` while nothing else runs, so that a seed repeats.
 //!
-//! Tokio gets one thread for them, which ends as soon as it has no work. A new thread waits until the simulator lets it begin, and the
-//! simulator waits until the thread has ended.
+//! Tokio gets one thread for them, which ends as soon as it has no work. A new thread waits until
+//! the simulator lets it begin, and the simulator waits until the thread has ended.
 
 use core::cell::Cell;
 use core::time::Duration;
@@ -55,7 +55,10 @@ impl BlockingThread {
     pub(super) fn run(&self, limit: Duration) -> bool {
         self.is_waiting.store(false, Ordering::Relaxed);
         _ = self.begin.send(());
-        self.ended.recv_timeout(limit).map(|panic| panic.into_iter().for_each(caught::report)).is_ok()
+        self.ended
+            .recv_timeout(limit)
+            .map(|panic| panic.into_iter().for_each(caught::report))
+            .is_ok()
     }
 }
 

@@ -27,7 +27,8 @@ pub(crate) struct Conditions {
     pub(crate) deployed: SmallSet<usize>,
     /// The same for remote clients.
     pub(crate) deployed_clients: SmallSet<u64>,
-    /// After so many writes of holders, one arrives late. Its sender is paused for so much longer than its lock lives.
+    /// After so many writes of holders, one arrives late. Its sender is paused for so much longer
+    /// than its lock lives.
     pub(crate) late_write: Option<(u32, Duration)>,
     pub(crate) hangs: SmallMap<Place, Time>,
     pub(crate) rare: SmallMap<Rare, Time>,
@@ -63,7 +64,11 @@ impl Conditions {
     }
 
     pub(super) fn time_of_day(&self, place: Place, now: Time) -> Duration {
-        let ahead = self.wrong_times.get(&place).filter(|(end, _)| now < *end).map_or(0, |(_, ahead)| *ahead);
+        let ahead = self
+            .wrong_times
+            .get(&place)
+            .filter(|(end, _)| now < *end)
+            .map_or(0, |(_, ahead)| *ahead);
         Duration::from_secs(BEGINNING.saturating_add_signed(ahead)) + now.since(Time(0))
     }
 }

@@ -1,7 +1,8 @@
 //! H1: no process holds a lock while another one is within a time that `remaining()` has promised.
 //!
-//! A promise ends early only if the holder drops the lock or dies, or if a program changes the key of the lock: not by a signal, nor by
-//! `end()`. Nor does a shutdown end a plain lease whose `remaining()` the program has read.
+//! A promise ends early only if the holder drops the lock or dies, or if a program changes the key
+//! of the lock: not by a signal, nor by `end()`. Nor does a shutdown end a plain lease whose
+//! `remaining()` the program has read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,12 +37,16 @@ impl Holders {
                 .into_iter()
                 .find(|(number, left)| !left.is_zero() && !spared.contains(number))
         {
-            let what =
-                format!("{place} ends a lease as it stops, although it was promised for {left:.1?} more");
+            let what = format!(
+                "{place} ends a lease as it stops, although it was promised for {left:.1?} more"
+            );
             self.violation.get_or_insert(Violation::new("H1", what));
         }
         self.broken.extend(
-            changed_keys(request, None).into_iter().map(|(key, _)| key).filter(|key| is_lock_key(key)),
+            changed_keys(request, None)
+                .into_iter()
+                .map(|(key, _)| key)
+                .filter(|key| is_lock_key(key)),
         );
     }
 
@@ -50,13 +55,20 @@ impl Holders {
     }
 
     /// Checks the locks of a process that has run. `clock` reads the clock of another process.
-    pub(super) fn see_process(&mut self, place: Place, context: &Context, clock: impl Fn(Place) -> Instant) {
+    pub(super) fn see_process(
+        &mut self,
+        place: Place,
+        context: &Context,
+        clock: impl Fn(Place) -> Instant,
+    ) {
         let (former, now) = (self.promises.remove(&place).unwrap_or_default(), clock(place));
-        for (key, remaining) in context.held_locks().into_iter().filter(|(key, _)| !self.broken.contains(key))
+        for (key, remaining) in
+            context.held_locks().into_iter().filter(|(key, _)| !self.broken.contains(key))
         {
             for (other, locks) in self.promises.iter().filter(|_| !remaining.is_zero()) {
                 let queue = key.slice_ref(queue_of(&key));
-                let same = locks.range(queue.clone()..).take_while(|(of, _)| of.starts_with(&queue));
+                let same =
+                    locks.range(queue.clone()..).take_while(|(of, _)| of.starts_with(&queue));
                 let same = same.filter(|(of, _)| !self.broken.contains(*of));
                 if let Some(left) =
                     same.map(|(_, until)| until.since(clock(*other))).find(|left| !left.is_zero())
@@ -67,7 +79,8 @@ impl Holders {
                         .unwrap_or_default()
                         .escape_ascii();
                     let what = format!(
-                        "{place} holds the lock {name}, which was promised to {other} for {left:.1?} more"
+                        "{place} holds the lock {name}, which was promised to {other} for \
+                         {left:.1?} more"
                     );
                     self.violation.get_or_insert(Violation::new("H1", what));
                 }

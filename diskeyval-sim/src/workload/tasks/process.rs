@@ -20,7 +20,8 @@ use crate::trace::observe::Time;
 use crate::workload::program::{Hands, Wish};
 use crate::workload::story::failed_call;
 
-/// The longest time limit of a watch, and of all requests of the built-in programs. A run expects that each is answered in time.
+/// The longest time limit of a watch, and of all requests of the built-in programs. A run expects
+/// that each is answered in time.
 const LONGEST: Duration = Duration::from_secs(5);
 
 /// A node that was asked to stop is gone after this time.
@@ -39,7 +40,8 @@ pub(crate) struct Process {
     tasks: Vec<Running>,
     /// How many of the services of a test have started here.
     pub(crate) services: usize,
-    /// No task of the program runs before this time: the program hangs, computes, or has yet to start again.
+    /// No task of the program runs before this time: the program hangs, computes, or has yet to
+    /// start again.
     busy_until: Time,
     is_ended_by_library: bool,
     /// Made when the process first runs.
@@ -109,7 +111,8 @@ impl Process {
 
     /// Drops the tasks of a program whose `main` has returned.
     fn exit(&mut self, hands: &mut Hands<'_, '_>) {
-        let tasks = self.tasks.extract_if(.., |running| running.task.role != Role::Library).collect();
+        let tasks =
+            self.tasks.extract_if(.., |running| running.task.role != Role::Library).collect();
         Remains { tasks, tokio: self.tokio.take(), executor: self.executor.clone() }.clear(drop);
         self.start_ending();
         // After a signal, the guard keeps a real process alive until its node has ended.
@@ -130,10 +133,12 @@ impl Process {
     }
 
     pub(crate) fn has_woken_tasks(&self) -> bool {
-        self.tasks.iter().any(Running::is_woken) || self.tokio.as_ref().is_some_and(Runtime::has_woken_tasks)
+        self.tasks.iter().any(Running::is_woken)
+            || self.tokio.as_ref().is_some_and(Runtime::has_woken_tasks)
     }
 
-    /// Returns `true` if a task of another process has set a timer here that needs an earlier wake-up.
+    /// Returns `true` if a task of another process has set a timer here that needs an earlier
+    /// wake-up.
     pub(crate) fn has_new_timer(&self) -> bool {
         self.context.next_timer().is_some_and(|at| self.wakes_at.is_none_or(|set| at < set.0))
     }
@@ -143,7 +148,8 @@ impl Process {
         self.tasks.iter().any(|running| running.count_wakers()() > 1)
     }
 
-    /// Returns a function that says whether a waker of the present tasks exists after the tasks are dropped.
+    /// Returns a function that says whether a waker of the present tasks exists after the tasks are
+    /// dropped.
     pub(super) fn watch_wakers(&self) -> impl Fn() -> bool + use<> {
         let counts: Vec<_> = self.tasks.iter().map(Running::count_wakers).collect();
         move || counts.iter().any(|count| count() > 0)
@@ -161,13 +167,16 @@ impl Process {
         let Hands { conditions, now, .. } = *hands;
         let mut system = self.context.system();
         if !core::mem::replace(&mut self.has_run, true) {
-            system.random =
-                u128::from(conditions.seed) << 64 ^ u128::from(self.place.number()) << 48 ^ u128::from(now.0);
+            system.random = u128::from(conditions.seed) << 64
+                ^ u128::from(self.place.number()) << 48
+                ^ u128::from(now.0);
             self.tokio = Runtime::new(self.handle.now(), system.random());
         }
         system.time_of_day = conditions.time_of_day(self.place, now);
         system.rare.clear();
-        system.rare.extend(conditions.rare.iter().filter(|(_, end)| now < **end).map(|(rare, _)| *rare));
+        system
+            .rare
+            .extend(conditions.rare.iter().filter(|(_, end)| now < **end).map(|(rare, _)| *rare));
         system.longest_delay = conditions.longest_delay(now);
         if !system.longest_delay.is_zero() && self.place != Place::Outside {
             self.tasks.small_sort_by_cached_key(|_| system.random());
@@ -194,8 +203,9 @@ impl Process {
             self.prepare(hands);
         }
         let (mut has_stepped, calls) = (false, self.calls.len());
-        self.busy_until =
-            self.busy_until.max(hands.conditions.hangs.get(&self.place).copied().unwrap_or_default());
+        self.busy_until = self
+            .busy_until
+            .max(hands.conditions.hangs.get(&self.place).copied().unwrap_or_default());
         loop {
             self.context.fire_timers();
             let has_polled = self.poll(hands);
@@ -224,7 +234,8 @@ impl Process {
             left => Some(self.handle.now() + left),
         };
         let first = [self.context.next_timer(), look].into_iter().flatten().min();
-        // The timer of a program of the simulator is always exact. That of a user may fire early, which saves setting it again.
+        // The timer of a program of the simulator is always exact. That of a user may fire early,
+        // which saves setting it again.
         let is_set = |at: &Instant| {
             self.wakes_at.is_some_and(|set| set.0 == *at || self.executor.is_of_user && set.0 < *at)
         };
@@ -238,7 +249,10 @@ impl Process {
     /// Returns `true` if a task was woken that may run now.
     pub(super) fn can_go_on(&self, now: Time) -> bool {
         match now < self.busy_until {
-            true => self.tasks.iter().any(|running| running.task.role == Role::Library && running.is_woken()),
+            true => self
+                .tasks
+                .iter()
+                .any(|running| running.task.role == Role::Library && running.is_woken()),
             false => self.has_woken_tasks(),
         }
     }
@@ -247,12 +261,15 @@ impl Process {
     fn poll(&mut self, hands: &mut Hands<'_, '_>) -> bool {
         let (mut has_polled, now) = (self.can_go_on(hands.now), self.handle.now());
         let (is_busy, mut has_returned) = (hands.now < self.busy_until, false);
-        if !has_polled && self.tokio.as_ref().and_then(Runtime::next_look).is_none_or(|at| at > now) {
+        if !has_polled && self.tokio.as_ref().and_then(Runtime::next_look).is_none_or(|at| at > now)
+        {
             return false;
         }
         let mut poll = || {
             self.tasks.retain_mut(|running| {
-                if !running.is_woken() || (is_busy || has_returned) && running.task.role != Role::Library {
+                if !running.is_woken()
+                    || (is_busy || has_returned) && running.task.role != Role::Library
+                {
                     return true;
                 }
                 if running.has_escaped() {
@@ -297,14 +314,18 @@ impl Process {
             }
             hands.wishes.push(Wish::HasRead { place, ticket, request, answer });
         }
-        let calls = self
-            .context
-            .new_calls(|request, budget, is_awaited| self.admit(hands, request, budget, is_awaited));
+        let calls = self.context.new_calls(|request, budget, is_awaited| {
+            self.admit(hands, request, budget, is_awaited)
+        });
         calls.into_iter().for_each(|call| self.report_call(hands, call));
         if self.executor.is_of_user {
-            hands
-                .wishes
-                .extend(self.context.system().rare_outcomes.drain(..).map(|what| Wish::Narrate(place, what)));
+            hands.wishes.extend(
+                self.context
+                    .system()
+                    .rare_outcomes
+                    .drain(..)
+                    .map(|what| Wish::Narrate(place, what)),
+            );
         }
     }
 
@@ -319,9 +340,10 @@ impl Process {
             *budget = LONGEST.min(*budget);
         }
         if let (Place::Node(node), Request::Stop) = (self.place, request) {
-            hands
-                .wishes
-                .push(Wish::Stop { node, by_main: self.is_supervised() && !self.is_ended_by_library });
+            hands.wishes.push(Wish::Stop {
+                node,
+                by_main: self.is_supervised() && !self.is_ended_by_library,
+            });
             return Admission::Fail(Refusal::Stopped.into());
         }
         // A program that is at rest gets no more answers.
@@ -329,7 +351,10 @@ impl Process {
             return Admission::Fail(Refusal::Stopped.into());
         }
         let (ticket, mut system) = (hands.ticket(), self.context.system());
-        match is_awaited.then(|| rare::draw(&mut system, hands, self.place, request, *budget)).flatten() {
+        match is_awaited
+            .then(|| rare::draw(&mut system, hands, self.place, request, *budget))
+            .flatten()
+        {
             Some(Failure::Before(error)) => {
                 system.rare_outcomes.push(failed_call(request, &error));
                 hands.wishes.push(Wish::Count(Answer::Written(Err(error.clone()))));
@@ -346,7 +371,9 @@ impl Process {
         match request {
             Request::Lease { handle, ttl } => _ = self.leases.insert(handle, (ttl, 0)),
             Request::Lock(ref entry) => _ = self.leases.insert(entry.handle, (entry.ttl, 0)),
-            Request::EndLease { handle } | Request::Unlock(handle, ..) => _ = self.leases.remove(&handle),
+            Request::EndLease { handle } | Request::Unlock(handle, ..) => {
+                _ = self.leases.remove(&handle)
+            }
             _ => {}
         }
         if let Some(log) = &self.executor.log {
@@ -361,11 +388,13 @@ impl Process {
         self.calls.insert(ticket, (call, is_write && !is_dropped));
     }
 
-    /// Counts a step with each lease and lock of the program, and lets a fault aim at the youngest one.
+    /// Counts a step with each lease and lock of the program, and lets a fault aim at the youngest
+    /// one.
     fn report_holding(&mut self, hands: &mut Hands<'_, '_>) {
         let held = self.context.held_leases();
         let held = self.leases.iter_mut().filter(|(number, _)| held.contains(number));
-        let steps = held.map(|(_, (ttl, steps))| (core::mem::replace(steps, steps.saturating_add(1)), *ttl));
+        let steps = held
+            .map(|(_, (ttl, steps))| (core::mem::replace(steps, steps.saturating_add(1)), *ttl));
         if let Some((step, ttl)) = steps.min().filter(|_| hands.has_aims) {
             hands.wishes.push(Wish::Holds { place: self.place, ttl, step });
         }
@@ -392,7 +421,8 @@ impl Process {
         self.is_scheduled = false;
     }
 
-    /// Notes an answer that the driver has delivered. Returns whether this process has asked for it.
+    /// Notes an answer that the driver has delivered. Returns whether this process has asked for
+    /// it.
     pub(super) fn answered(&mut self, at: Time, ticket: Ticket, answer: &Answer) -> bool {
         let has_asked = self.calls.remove(&ticket).is_some();
         if let Some(log) = self.executor.log.as_ref().filter(|_| has_asked) {

@@ -1,4 +1,5 @@
-//! Lets a request end with an error that the manual allows, and that the simulated load is too small to cause.
+//! Lets a request end with an error that the manual allows, and that the simulated load is too
+//! small to cause.
 //!
 //! A call that is refused in this way is never sent, so every guarantee still holds.
 
@@ -12,7 +13,8 @@ use diskeyval_proto::inspect::operation::{Effect, operations};
 use super::{Place, is_write};
 use crate::workload::program::Hands;
 
-/// A program that waits for longer may count on outlasting the faults. Any other call can fail in an outage anyway.
+/// A program that waits for longer may count on outlasting the faults. Any other call can fail in
+/// an outage anyway.
 const LONGEST_BUDGET: Duration = Duration::from_secs(5);
 
 pub(super) enum Failure {
@@ -73,7 +75,8 @@ pub(super) fn draw(
     Some(Failure::Before(refusals.swap_remove(number % refusals.len()).into()))
 }
 
-/// Returns the node that has applied most. A follower of three may have answered a write that its leader has not applied yet.
+/// Returns the node that has applied most. A follower of three may have answered a write that its
+/// leader has not applied yet.
 fn most_advanced<'e>(hands: &'e Hands<'_, '_>, leader: &'e Engine) -> &'e Engine {
     let engines = (0..hands.nodes()).filter_map(|node| hands.machines.engine(node));
     let of_this_leader = engines.filter(|engine| engine.leader() == leader.leader());
@@ -87,7 +90,9 @@ fn adds_keys(request: &Request, engine: &Engine) -> bool {
         matches!(engine.local_state().answer(&read), Some(Answer::Read(Ok(None))))
     };
     match request {
-        Request::Write(Command::Set { key, .. } | Command::CompareAndSet { key, .. }) => is_new(key),
+        Request::Write(Command::Set { key, .. } | Command::CompareAndSet { key, .. }) => {
+            is_new(key)
+        }
         Request::Batch(batch) => {
             operations(batch).all(|op| !matches!(op.effect, Effect::Delete))
                 && operations(batch).any(|op| match op.effect {

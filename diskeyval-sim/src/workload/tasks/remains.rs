@@ -1,4 +1,5 @@
-//! The memory of a process that was killed. Safe Rust frees it only by running its destructors, which a real process would not do.
+//! The memory of a process that was killed. Safe Rust frees it only by running its destructors,
+//! which a real process would not do.
 
 use core::cell::Cell;
 use std::rc::Rc;
@@ -12,8 +13,9 @@ thread_local!(static HAS_CRASHED: Cell<bool> = const { Cell::new(false) });
 
 /// Returns `true` in a destructor that would not run in production, because its process was killed.
 ///
-/// Such a destructor cannot change the store or start a task, and its panic is ignored. Let your stand-ins for the outside world
-/// ignore it, too. In a [supervised](crate::testing::Cluster::supervised) process, it runs only after the test.
+/// Such a destructor cannot change the store or start a task, and its panic is ignored. Let your
+/// stand-ins for the outside world ignore it, too. In a
+/// [supervised](crate::testing::Cluster::supervised) process, it runs only after the test.
 pub fn has_crashed() -> bool {
     HAS_CRASHED.get()
 }

@@ -1,8 +1,11 @@
 //! The tokio runtime of a simulated process.
 //!
-//! 1. With the feature `tokio`, its clock is paused, and follows that of the process. It runs until no task has work.
-//! 2. Tokio does not say when its next timer ends. So the process looks each millisecond after it had work, and then less often.
-//! 3. Inside another runtime, tasks and timers would go to that one, and never run. There, this runtime only catches them.
+//! 1. With the feature `tokio`, its clock is paused, and follows that of the process. It runs until
+//!    no task has work.
+//! 2. Tokio does not say when its next timer ends. So the process looks each millisecond after it
+//!    had work, and then less often.
+//! 3. Inside another runtime, tasks and timers would go to that one, and never run. There, this
+//!    runtime only catches them.
 
 use core::time::Duration;
 #[cfg(feature = "tokio")]
@@ -14,8 +17,10 @@ use tokio::runtime::{Builder, Handle};
 use super::blocking::BlockingThread;
 
 /// What to do if tokio is used and not simulated.
-pub(crate) const TOKIO_REMEDY: &str = "Tasks and timers of tokio are simulated with the feature `tokio` of diskeyval-sim, in a plain \
-    `#[test]`, not in a `#[tokio::test]`. Sockets, other timers, and threads but that of `spawn_blocking` are never simulated";
+pub(crate) const TOKIO_REMEDY: &str = "Tasks and timers of tokio are simulated with the feature \
+                                       `tokio` of diskeyval-sim, in a plain `#[test]`, not in a \
+                                       `#[tokio::test]`. Sockets, other timers, and threads but \
+                                       that of `spawn_blocking` are never simulated";
 
 /// The shortest and the longest time between two looks at the timers.
 const LOOKS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(10));
@@ -85,7 +90,8 @@ impl Runtime {
         has_work
     }
 
-    /// Advances to a time, calls a function that polls other tasks, and runs those of tokio until none has work.
+    /// Advances to a time, calls a function that polls other tasks, and runs those of tokio until
+    /// none has work.
     pub(super) fn run(&mut self, now: Instant, poll: impl FnOnce()) {
         #[cfg(feature = "tokio")]
         if !self.is_nested {
@@ -117,7 +123,8 @@ impl Runtime {
     pub(super) fn escape(&self) -> Option<&'static str> {
         if self.is_blocked {
             return Some(
-                "a closure of `spawn_blocking` that takes over 20 s, or waits for the store or a task",
+                "a closure of `spawn_blocking` that takes over 20 s, or waits for the store or a \
+                 task",
             );
         }
         (self.is_nested && self.get().metrics().num_alive_tasks() > 0)

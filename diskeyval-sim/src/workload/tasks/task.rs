@@ -40,8 +40,12 @@ pub(super) struct Running {
 
 impl Running {
     pub(super) fn new(task: Task, of_process: Arc<AtomicBool>) -> Running {
-        let flag =
-            Flag { of_task: true.into(), of_process, home: this_thread(), is_from_outside: false.into() };
+        let flag = Flag {
+            of_task: true.into(),
+            of_process,
+            home: this_thread(),
+            is_from_outside: false.into(),
+        };
         Running { task, flag: Arc::new(flag) }
     }
 

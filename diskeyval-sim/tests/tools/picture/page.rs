@@ -18,7 +18,10 @@ fn one_of_each() -> Vec<(What, &'static str)> {
         (What::Cut { one: 0, other: 1 }, "cut"),
         (What::Disturb { nodes: vec![0, 2], text: text() }, "disturb"),
         (What::Role { node: 0, role: RaftRole::PreCandidate, term: Term(7) }, "role"),
-        (What::Send { word: 3, from: 0, to: 1, kind: "append", routine: false, text: text() }, "send"),
+        (
+            What::Send { word: 3, from: 0, to: 1, kind: "append", routine: false, text: text() },
+            "send",
+        ),
         (What::Arrive { word: 3 }, "arrive"),
         (What::Lose { word: 3 }, "lose"),
         (What::Commit { node: 0, index: 9 }, "commit"),
@@ -90,7 +93,11 @@ fn the_outcome_of_a_request_is_derived_from_its_answer() {
         ("", "ok"),
     ] {
         let answer = What::Answer { ticket: 1, node: 0, text: text.into() };
-        assert_eq!(data(&draw(&title("x"), 1, &notes([answer])))["notes"][0]["kind"], fate, "{text}");
+        assert_eq!(
+            data(&draw(&title("x"), 1, &notes([answer])))["notes"][0]["kind"],
+            fate,
+            "{text}"
+        );
     }
 }
 

@@ -39,10 +39,16 @@ struct Row {
     routine: bool,
 }
 
-pub(super) fn json(failed: bool, names: &[String], notes: &[Note], line: &dyn Fn(&Note) -> String) -> String {
+pub(super) fn json(
+    failed: bool,
+    names: &[String],
+    notes: &[Note],
+    line: &dyn Fn(&Note) -> String,
+) -> String {
     let notes: Vec<Row> = notes.iter().map(|note| row(note, line(note))).collect();
-    let mentioned =
-        |row: &Row| row.nodes.iter().copied().chain(row.node).chain(row.to).max().map_or(0, |last| last + 1);
+    let mentioned = |row: &Row| {
+        row.nodes.iter().copied().chain(row.node).chain(row.to).max().map_or(0, |last| last + 1)
+    };
     let nodes = notes.iter().map(mentioned).max().unwrap_or(0).max(names.len());
     let names = names.iter().cloned().chain((names.len()..nodes).map(name)).collect();
     let data = Data { nodes, names, failed, notes };
@@ -65,7 +71,9 @@ fn row(note: &Note, line: String) -> Row {
         What::Send { from, .. } => of("send", from),
         What::Arrive { .. } => ("arrive", None),
         What::Lose { .. } => ("lose", None),
-        What::Disk { node, .. } | What::Store { node, .. } | What::Durable { node, .. } => of("disk", node),
+        What::Disk { node, .. } | What::Store { node, .. } | What::Durable { node, .. } => {
+            of("disk", node)
+        }
         What::Commit { node, .. } => of("commit", node),
         What::Ask { node, .. } => of("ask", node),
         What::Answer { node, .. } => of("answer", node),
@@ -81,13 +89,21 @@ fn row(note: &Note, line: String) -> Row {
         What::Block { to, .. } | What::Unblock { to, .. } => Row { to: Some(*to), ..row },
         What::Cut { other, .. } => Row { to: Some(*other), ..row },
         What::Disturb { nodes, .. } => Row { nodes: nodes.clone(), ..row },
-        What::Role { role, term, .. } => Row { kind: Some(role.to_string()), number: Some(term.0), ..row },
-        What::Send { word, to, kind, routine, .. } => {
-            Row { to: Some(*to), key: Some(*word), kind: Some((*kind).to_owned()), routine: *routine, ..row }
+        What::Role { role, term, .. } => {
+            Row { kind: Some(role.to_string()), number: Some(term.0), ..row }
         }
+        What::Send { word, to, kind, routine, .. } => Row {
+            to: Some(*to),
+            key: Some(*word),
+            kind: Some((*kind).to_owned()),
+            routine: *routine,
+            ..row
+        },
         What::Arrive { word } | What::Lose { word } => Row { key: Some(*word), ..row },
         What::Commit { index, .. } => Row { number: Some(*index), ..row },
-        What::Ask { client, ticket, .. } => Row { key: Some(*ticket), number: Some(*client), ..row },
+        What::Ask { client, ticket, .. } => {
+            Row { key: Some(*ticket), number: Some(*client), ..row }
+        }
         What::Answer { ticket, text, .. } => {
             Row { key: Some(*ticket), kind: Some(fate(text).to_owned()), ..row }
         }

@@ -1,4 +1,5 @@
-// What is written into the picture. A text that would cover another is left out; those that matter come first.
+// What is written into the picture. A text that would cover another is left out; those that matter
+// come first.
 
 const FONT = "11px ui-monospace, 'DejaVu Sans Mono', Menlo, Consolas, monospace";
 const BOLD = "bold " + FONT;
@@ -37,8 +38,8 @@ function roomAt(x, left) {
   return Math.min(left ? x - RULER - 2 : view.width - x - 4, ...ends);
 }
 
-// Writes a text beginning (or, to the left, ending) at a point, as far as it fits before the next lane. Its ground is cleared a
-// little, so that lines under it do not make it hard to read.
+// Writes a text beginning (or, to the left, ending) at a point, as far as it fits before the next
+// lane. Its ground is cleared a little, so that lines under it do not make it hard to read.
 function write(text, x, y, colour, { left = false, bold = false, must = false } = {}) {
   if (y < HEAD - 8 || y > view.height + 8) return;
   pen.font = bold ? BOLD : FONT;
@@ -181,7 +182,8 @@ function wrap(text, room, most) {
   return lines;
 }
 
-// The times at the left, and the names at the top with what the nodes are at the line where one looks.
+// The times at the left, and the names at the top with what the nodes are at the line where one
+// looks.
 function paintHead() {
   pen.fillStyle = colours.panel;
   pen.fillRect(0, HEAD, RULER, view.height);

@@ -1,4 +1,5 @@
-// The trace at the side, the details of what was chosen, and the search. Of the trace, only the lines in sight are there.
+// The trace at the side, the details of what was chosen, and the search. Of the trace, only the
+// lines in sight are there.
 
 const list = document.getElementById("list"), linesBox = document.getElementById("rows"), detail = document.getElementById("detail");
 const LINE = 18;

@@ -170,7 +170,8 @@ function markOverview() {
   const at = view.chosen >= 0 && lookingAt() === Math.round(yOf(view.chosen)) ? view.chosen : Math.max(0, noteAt(lookingAt()));
   overview.style.setProperty("--now", Math.min(100, notes[at].at / Number(overview.dataset.length) * 100) + "%");
 }
-// A bar that has no room for its label shows the first word, or only its colour. Its tooltip has all.
+// A bar that has no room for its label shows the first word, or only its colour. Its tooltip has
+// all.
 function fitOverview() {
   for (const bar of document.querySelectorAll(".lane i")) {
     const fits = text => { bar.textContent = text; return bar.scrollWidth <= bar.clientWidth; };
@@ -230,7 +231,8 @@ function buildLegend() {
   }
 }
 
-// A place can be given in the address, to be shown to others: #note=120, #search=w17, #axis=true, #whole, #routine, #disk.
+// A place can be given in the address, to be shown to others: #note=120, #search=w17, #axis=true,
+// #whole, #routine, #disk.
 function fromAddress() {
   if (wanted.get("axis") === "true") setAxis("true");
   if (wanted.has("scale")) zoom(Number(wanted.get("scale")) / view.scale);
@@ -249,8 +251,8 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
   strip = null;
   refresh();
 });
-// As long as nobody has moved it, the page opens anew when its size changes. It is painted at once: the next frame
-// would be too late, and show the old picture stretched.
+// As long as nobody has moved it, the page opens anew when its size changes. It is painted at once:
+// the next frame would be too late, and show the old picture stretched.
 let touched = false;
 for (const kind of ["pointerdown", "keydown", "wheel", "input"]) addEventListener(kind, () => { touched = true; }, { capture: true, passive: true });
 new ResizeObserver(() => {

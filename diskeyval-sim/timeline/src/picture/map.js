@@ -1,8 +1,10 @@
-// The whole run in a strip: who was what, what was done to it, where the violation is. It is also the scroll bar.
+// The whole run in a strip: who was what, what was done to it, where the violation is. It is also
+// the scroll bar.
 
 const map = document.getElementById("map");
 const mapPen = map.getContext("2d");
-// Its picture changes with the filters only; the frame that shows where one is, with every movement.
+// Its picture changes with the filters only; the frame that shows where one is, with every
+// movement.
 let strip = null;
 
 function drawStrip() {

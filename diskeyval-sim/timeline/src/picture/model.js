@@ -1,5 +1,6 @@
-// What happened, understood once: messages, requests, and what nodes were over time. Moments are told as places in the
-// list of notes, never as times: many notes have the same time, and their order matters.
+// What happened, understood once: messages, requests, and what nodes were over time. Moments are
+// told as places in the list of notes, never as times: many notes have the same time, and their
+// order matters.
 
 // A mistake in this script must be seen, by people and by tests.
 addEventListener("error", event => {
@@ -33,7 +34,8 @@ GROUPS.push(OTHER);
 for (const group of GROUPS) Object.assign(group, { shown: !group.off, count: 0 });
 const ROUTINE = GROUPS.find(group => group.name === "routine");
 
-// Characters that would not show, or would turn the text around them, become visible: keys may hold anything.
+// Characters that would not show, or would turn the text around them, become visible: keys may hold
+// anything.
 const UNSEEN = /[\u0000-\u001f\u007f-\u009f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 const clean = text => text.replace(UNSEEN, char => "\\u{" + char.codePointAt(0).toString(16) + "}");
 for (const note of notes) note.line = clean(note.line);
@@ -151,8 +153,8 @@ const partOf = new Array(notes.length).fill(null);
   });
 })();
 
-// Finds, of many spans in the order of their beginnings, those that touch a part of the run, without a look at all of
-// them: whole chunks that ended before it are passed over.
+// Finds, of many spans in the order of their beginnings, those that touch a part of the run,
+// without a look at all of them: whole chunks that ended before it are passed over.
 const CHUNK = 128;
 function finder(spans, endOf) {
   const last = [];

@@ -1,4 +1,5 @@
-// The picture itself. Only what can be seen is drawn; what was drawn is remembered, so that the mouse can find it.
+// The picture itself. Only what can be seen is drawn; what was drawn is remembered, so that the
+// mouse can find it.
 
 const pen = canvas.getContext("2d");
 let colours = {};
@@ -136,7 +137,8 @@ function halo(x, y, width, height) {
   pen.globalAlpha = 1;
 }
 
-// The term, at the beginning of a role and again every so often, so that it is in sight wherever one looks.
+// The term, at the beginning of a role and again every so often, so that it is in sight wherever
+// one looks.
 function termMarks(span, x, top, bottom, ink) {
   pen.fillStyle = ink;
   pen.textAlign = "center";
@@ -158,7 +160,8 @@ function paintOp(op, node) {
   pen.fillStyle = colours[op.fate];
   pen.fillRect(x, top, SLOT - 1, Math.max(2, bottom - top));
   pen.fillRect(x - 1, top - 1, SLOT + 1, 2);
-  // The end says it by its form too: flat for done, a cross for refused, nothing for what nobody knows.
+  // The end says it by its form too: flat for done, a cross for refused, nothing for what nobody
+  // knows.
   if (op.fate === "ok") pen.fillRect(x - 1, bottom - 1, SLOT + 1, 2);
   if (op.fate === "refused") cross(x + SLOT / 2, bottom, 3, colours.refused);
   drawn.hits.push({ x1: x + 2, y1: top, x2: x + 2, y2: bottom, at: op.from });
@@ -185,8 +188,8 @@ function arrow(message) {
   return { x1, y1, x2, y2, right };
 }
 
-// A message that was held up for longer than the picture is high cannot be followed with the eye, and many of them
-// would cover everything else: only its ends are drawn.
+// A message that was held up for longer than the picture is high cannot be followed with the eye,
+// and many of them would cover everything else: only its ends are drawn.
 const waits = message => message.fate !== "flying" && yOf(message.end) - yOf(message.from) > (view.height - HEAD) * 0.8;
 
 function paintEnds(message, { x1, y1, x2, y2 }) {

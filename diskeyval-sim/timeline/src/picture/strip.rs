@@ -48,13 +48,18 @@ impl Strip<'_> {
         let tick = |tick| {
             let time = (self.time)(self.length * tick / TICKS);
             // The milliseconds would only take room.
-            format!("<span>{}</span>", &time[..time.len() - if self.length.as_secs() < 60 { 2 } else { 4 }])
+            format!(
+                "<span>{}</span>",
+                &time[..time.len() - if self.length.as_secs() < 60 { 2 } else { 4 }]
+            )
         };
         let ticks: String = (0..=TICKS).map(tick).collect();
-        let opening = opening.map(|at| format!(r#" data-open="{}""#, at.as_nanos())).unwrap_or_default();
+        let opening =
+            opening.map(|at| format!(r#" data-open="{}""#, at.as_nanos())).unwrap_or_default();
         let (length, unit) = (self.length.as_nanos(), self.unit);
         format!(
-            "<div id=\"overview\" data-length=\"{length}\"{opening}>\n{lanes}<b>{unit}</b><div class=\"axis\">{ticks}</div>\n</div>\n"
+            "<div id=\"overview\" data-length=\"{length}\"{opening}>\n{lanes}<b>{unit}</b><div \
+             class=\"axis\">{ticks}</div>\n</div>\n"
         )
     }
 }
@@ -77,9 +82,13 @@ pub(super) fn of_run(notes: &[Note]) -> String {
         let mut change = |node: usize, change: &dyn Fn(&mut Lane)| {
             let lane = lanes.entry(node).or_default();
             change(lane);
-            let faults =
-                [(lane.is_down, "down"), (lane.is_paused, "paused"), (!lane.blocked.is_empty(), "cut")];
-            let fault = faults.into_iter().find_map(|(has_it, label)| has_it.then(|| label.to_owned()));
+            let faults = [
+                (lane.is_down, "down"),
+                (lane.is_paused, "paused"),
+                (!lane.blocked.is_empty(), "cut"),
+            ];
+            let fault =
+                faults.into_iter().find_map(|(has_it, label)| has_it.then(|| label.to_owned()));
             for (layer, label) in lane.layers.iter_mut().zip([lane.role.clone(), fault]) {
                 if layer.last().is_none_or(|(_, last)| *last != label) {
                     layer.push((Duration::from_nanos(note.at.0), label));
@@ -87,9 +96,15 @@ pub(super) fn of_run(notes: &[Note]) -> String {
             }
         };
         match note.what {
-            What::Start { node, .. } => change(node, &|lane| (lane.is_down, lane.is_paused) = (false, false)),
-            What::Crash { node, .. } => change(node, &|lane| (lane.is_down, lane.role) = (true, None)),
-            What::Role { node, role, .. } => change(node, &|lane| lane.role = Some(role.to_string())),
+            What::Start { node, .. } => {
+                change(node, &|lane| (lane.is_down, lane.is_paused) = (false, false))
+            }
+            What::Crash { node, .. } => {
+                change(node, &|lane| (lane.is_down, lane.role) = (true, None))
+            }
+            What::Role { node, role, .. } => {
+                change(node, &|lane| lane.role = Some(role.to_string()))
+            }
             What::Freeze { node } => change(node, &|lane| lane.is_paused = true),
             What::Thaw { node } => change(node, &|lane| lane.is_paused = false),
             What::Block { from, to } => change(to, &|lane| _ = lane.blocked.insert((from, to))),
@@ -98,8 +113,11 @@ pub(super) fn of_run(notes: &[Note]) -> String {
         }
     }
     let length = Duration::from_nanos(notes.last().map_or(0, |note| note.at.0));
-    let strip =
-        Strip { length, unit: "s", time: &|at| format!("{}.{:03}", at.as_secs(), at.subsec_millis()) };
+    let strip = Strip {
+        length,
+        unit: "s",
+        time: &|at| format!("{}.{:03}", at.as_secs(), at.subsec_millis()),
+    };
     let bars = |layer: &Vec<(Duration, Option<String>)>| -> String {
         let ends = layer.iter().skip(1).map(|(at, _)| *at).chain([length]);
         let bar = |((from, label), to): (&(Duration, Option<String>), Duration)| {
@@ -114,5 +132,8 @@ pub(super) fn of_run(notes: &[Note]) -> String {
         };
         layer.iter().zip(ends).filter_map(bar).collect()
     };
-    strip.html(lanes.iter().map(|(node, lane)| (name(*node), lane.layers.iter().map(bars).collect())), None)
+    strip.html(
+        lanes.iter().map(|(node, lane)| (name(*node), lane.layers.iter().map(bars).collect())),
+        None,
+    )
 }

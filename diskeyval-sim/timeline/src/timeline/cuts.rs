@@ -1,4 +1,5 @@
-//! Finds faults of the network: messages that were lost or late, and links that were down, while both nodes ran.
+//! Finds faults of the network: messages that were lost or late, and links that were down, while
+//! both nodes ran.
 
 use diskeyval_core::NodeId;
 use diskeyval_core::record::Note;
@@ -22,18 +23,20 @@ struct Sign {
 pub(super) fn find(joined: &Joined, known: &[Incident]) -> Vec<Incident> {
     let timeout = joined.election_timeout;
     let is_explained = |sign: &Sign| {
-        let mut of_ends = known
-            .iter()
-            .filter(|incident| sign.nodes.iter().any(|node| joined.names[*node] == incident.nodes[0]));
+        let mut of_ends = known.iter().filter(|incident| {
+            sign.nodes.iter().any(|node| joined.names[*node] == incident.nodes[0])
+        });
         of_ends.any(|incident| {
-            let begins_within = (micros(incident.from) - timeout..=micros(incident.to)).contains(&sign.from);
+            let begins_within =
+                (micros(incident.from) - timeout..=micros(incident.to)).contains(&sign.from);
             match incident.cause.is_stall() {
                 true => covers_most(incident, sign.from, sign.to) || sign.is_link && begins_within,
                 false => incident.cause.is_down() && begins_within,
             }
         })
     };
-    let mut signs: Vec<Sign> = late_messages(joined).into_iter().chain(links_down(joined)).collect();
+    let mut signs: Vec<Sign> =
+        late_messages(joined).into_iter().chain(links_down(joined)).collect();
     let is_long = |sign: &Sign| {
         sign.nodes.iter().all(|node| joined.passed_for(*node, sign.from, sign.to) >= timeout / 2)
     };
@@ -53,9 +56,11 @@ pub(super) fn find(joined: &Joined, known: &[Incident]) -> Vec<Incident> {
     }
     let mut found = Vec::new();
     for (_, mut group) in groups {
-        // The node with the most signs is the one that was cut off. Signs without it are another fault.
+        // The node with the most signs is the one that was cut off. Signs without it are another
+        // fault.
         while let Some(node) = most_affected(&group) {
-            let of_node: Vec<Sign> = group.extract_if(.., |sign| sign.nodes.contains(&node)).collect();
+            let of_node: Vec<Sign> =
+                group.extract_if(.., |sign| sign.nodes.contains(&node)).collect();
             found.extend(describe(joined, node, &of_node));
         }
     }
@@ -74,7 +79,9 @@ fn late_messages(joined: &Joined) -> Vec<Sign> {
                 *at
             }
             // Of two connections at once, one is closed.
-            Fate::Missing(_) if ["hello", "welcome", "confirm", "goodbye"].contains(&message.kind()) => {
+            Fate::Missing(_)
+                if ["hello", "welcome", "confirm", "goodbye"].contains(&message.kind()) =>
+            {
                 continue;
             }
             Fate::Missing(until) => next.get(&nodes).map_or(*until, |next| *next.min(until)),
@@ -92,7 +99,8 @@ fn links_down(joined: &Joined) -> Vec<Sign> {
     for run in &joined.runs {
         let mut down: SmallMap<usize, i64> = SmallMap::new();
         let mut up = SmallSet::new();
-        let mut sign = |peer, from, to| signs.push(Sign { from, to, nodes: [run.node, peer], is_link: true });
+        let mut sign =
+            |peer, from, to| signs.push(Sign { from, to, nodes: [run.node, peer], is_link: true });
         for (at, note) in &run.notes {
             let linked: Vec<&NodeId> = match note {
                 Note::LinkUp(peer) => vec![peer],
@@ -122,32 +130,38 @@ fn links_down(joined: &Joined) -> Vec<Sign> {
     signs
 }
 
-/// Returns the node that has signs with the most others; of two, the one whose messages were missed.
+/// Returns the node that has signs with the most others; of two, the one whose messages were
+/// missed.
 fn most_affected(signs: &[Sign]) -> Option<usize> {
     let pairs: SmallSet<[usize; 2]> =
         signs.iter().flat_map(|sign| [sign.nodes, [sign.nodes[1], sign.nodes[0]]]).collect();
     let others = |node: usize| pairs.iter().filter(|pair| pair[0] == node).count();
-    let missed = |node: usize| signs.iter().filter(|sign| !sign.is_link && sign.nodes[0] == node).count();
+    let missed =
+        |node: usize| signs.iter().filter(|sign| !sign.is_link && sign.nodes[0] == node).count();
     let nodes: SmallSet<usize> = pairs.iter().map(|pair| pair[0]).collect();
     nodes.into_iter().max_by_key(|node| (others(*node), missed(*node)))
 }
 
 fn describe(joined: &Joined, node: usize, signs: &[Sign]) -> Option<Incident> {
-    let (from, to) = (signs.iter().map(|sign| sign.from).min()?, signs.iter().map(|sign| sign.to).max()?);
+    let (from, to) =
+        (signs.iter().map(|sign| sign.from).min()?, signs.iter().map(|sign| sign.to).max()?);
     let is_single_loss = matches!(signs, [Sign { is_link: false, .. }]);
     if is_single_loss || to - from < joined.election_timeout {
         return None;
     }
     let others: SmallSet<usize> =
         signs.iter().flat_map(|sign| sign.nodes).filter(|other| *other != node).collect();
-    // A direction works if no message of it was missed, and one passed well within the time in which others were.
+    // A direction works if no message of it was missed, and one passed well within the time in
+    // which others were.
     let missed = || signs.iter().filter(|sign| !sign.is_link);
     let margin = joined.election_timeout / 8;
-    let within = missed().map(|sign| sign.from + margin).min().zip(missed().map(|sign| sign.from).max());
+    let within =
+        missed().map(|sign| sign.from + margin).min().zip(missed().map(|sign| sign.from).max());
     let works = |end: usize| {
         let passed = |passage: &Passage| {
             let nodes = [passage.from, passage.to];
-            let is_within = |at| within.is_some_and(|(first, last)| first <= passage.sent && at <= last);
+            let is_within =
+                |at| within.is_some_and(|(first, last)| first <= passage.sent && at <= last);
             nodes[end] == node
                 && others.contains(&nodes[1 - end])
                 && matches!(passage.fate, Fate::Arrived(at) if is_within(at))

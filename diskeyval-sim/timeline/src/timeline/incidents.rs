@@ -171,7 +171,8 @@ fn down(joined: &Joined, place: usize) -> Vec<Incident> {
             _ => None,
         })
     };
-    let incident = |from, to, cause| Incident::new(from, to, cause, vec![joined.names[run.node].clone()]);
+    let incident =
+        |from, to, cause| Incident::new(from, to, cause, vec![joined.names[run.node].clone()]);
     // A killed process leaves no recording of its last moments, but others have heard from it.
     let last_signs = joined.runs.iter().filter_map(|other| {
         let before = &other.notes[..other.notes.partition_point(|(at, _)| *at < run.from)];
@@ -185,13 +186,17 @@ fn down(joined: &Joined, place: usize) -> Vec<Incident> {
     let last_signs: Vec<&(i64, Note)> = last_signs.collect();
     // Between two recorded runs there may have been others.
     let is_the_last = |former: &&Run| comes_back(joined, run.node, former.to) >= run.from;
-    let last_sign = last_signs.iter().map(|(at, _)| *at).chain(former.map(|former| former.to)).max();
+    let last_sign =
+        last_signs.iter().map(|(at, _)| *at).chain(former.map(|former| former.to)).max();
     let has_said_goodbye =
         |last: &i64| last_signs.iter().any(|(at, note)| is_stop(note) && at + NEAR >= *last);
     let killed = last_sign
-        .filter(|last| former.filter(is_the_last).and_then(end_of).is_none() && !has_said_goodbye(last))
+        .filter(|last| {
+            former.filter(is_the_last).and_then(end_of).is_none() && !has_said_goodbye(last)
+        })
         .map(|at| incident(at, run.from, Cause::Killed));
-    let ended = end_of(run).map(|cause| incident(run.to, comes_back(joined, run.node, run.to), cause));
+    let ended =
+        end_of(run).map(|cause| incident(run.to, comes_back(joined, run.node, run.to), cause));
     killed.into_iter().chain(ended).collect()
 }
 
@@ -199,17 +204,21 @@ fn down(joined: &Joined, place: usize) -> Vec<Incident> {
 fn is_stop(note: &Note) -> bool {
     // The node that stops notes the reason alone, and its peers quote it.
     let quotes = |why: &str| {
-        why.strip_suffix(&CloseReason::Stopping.to_string()).is_some_and(|before| !before.is_empty())
+        why.strip_suffix(&CloseReason::Stopping.to_string())
+            .is_some_and(|before| !before.is_empty())
     };
     matches!(note, Note::LinkDown(_, why) if quotes(why))
 }
 
-/// Returns when a node that went down at a time ran again, as its next recording or a new link shows, or else the end.
+/// Returns when a node that went down at a time ran again, as its next recording or a new link
+/// shows, or else the end.
 fn comes_back(joined: &Joined, node: usize, down: i64) -> i64 {
-    let starts = joined.runs.iter().filter(|run| run.node == node && run.from >= down).map(|run| run.from);
+    let starts =
+        joined.runs.iter().filter(|run| run.node == node && run.from >= down).map(|run| run.from);
     let links = joined.runs.iter().filter_map(|run| {
         let later = &run.notes[run.notes.partition_point(|(at, _)| *at <= down)..];
-        let is_link = |note: &Note| matches!(note, Note::LinkUp(peer) if *peer == joined.names[node]);
+        let is_link =
+            |note: &Note| matches!(note, Note::LinkUp(peer) if *peer == joined.names[node]);
         later.iter().find(|(_, note)| is_link(note)).map(|(at, _)| *at)
     });
     starts.chain(links).min().unwrap_or(joined.end)
@@ -217,12 +226,18 @@ fn comes_back(joined: &Joined, node: usize, down: i64) -> i64 {
 
 /// Adds the stops of which only the other nodes have a recording.
 fn announced_stops(joined: &Joined, found: &mut Vec<Incident>) {
-    for (at, note) in joined.runs.iter().flat_map(|run| &run.notes).filter(|(_, note)| is_stop(note)) {
+    for (at, note) in
+        joined.runs.iter().flat_map(|run| &run.notes).filter(|(_, note)| is_stop(note))
+    {
         let Note::LinkDown(peer, _) = note else { continue };
         let Some(node) = joined.node(peer) else { continue };
-        let stop = Incident::new(*at, comes_back(joined, node, *at), Cause::Stopped, vec![peer.clone()]);
+        let stop =
+            Incident::new(*at, comes_back(joined, node, *at), Cause::Stopped, vec![peer.clone()]);
         let is_known = |other: &Incident| {
-            other.cause.is_down() && other.nodes[0] == *peer && other.from <= stop.to && stop.from <= other.to
+            other.cause.is_down()
+                && other.nodes[0] == *peer
+                && other.from <= stop.to
+                && stop.from <= other.to
         };
         if !found.iter().any(is_known) {
             found.push(stop);
@@ -261,20 +276,27 @@ fn stalls(joined: &Joined, run: &Run) -> Vec<Incident> {
     }
     // A process that is paused within a turn seems to work.
     loaded.retain(|(from, to)| !late.iter().any(|(_, end)| (*from..=*to).contains(end)));
-    let incident = |from, to, cause| Incident::new(from, to, cause, vec![joined.names[run.node].clone()]);
+    let incident =
+        |from, to, cause| Incident::new(from, to, cause, vec![joined.names[run.node].clone()]);
     let late = joined_periods(late).into_iter().map(|(from, to, parts)| {
         let is_one = parts.len() < MANY_STALLS || parts.iter().any(|part| part * 2 > to - from);
         incident(from, to, if is_one { Cause::Paused } else { Cause::Busy })
     });
-    late.chain(joined_periods(loaded).into_iter().map(|(from, to, _)| incident(from, to, Cause::Busy)))
-        .collect()
+    late.chain(
+        joined_periods(loaded).into_iter().map(|(from, to, _)| incident(from, to, Cause::Busy)),
+    )
+    .collect()
 }
 
 fn slow_disks(joined: &Joined, run: &Run, stalls: &[Incident]) -> Vec<Incident> {
     // Reading and creating the files at the start takes time, and delays nobody.
     let is_opening = |(_, note): &&(i64, Note)| match note {
         Note::Status(note) => note.status.standing == Standing::Opening,
-        Note::LinkUp(_) | Note::Sent(_) | Note::Received(_) | Note::Commit(_) | Note::Requests(_) => false,
+        Note::LinkUp(_)
+        | Note::Sent(_)
+        | Note::Received(_)
+        | Note::Commit(_)
+        | Note::Requests(_) => false,
         _ => true,
     };
     let slow = run.notes.iter().skip_while(is_opening).filter_map(|(at, note)| match note {
@@ -303,9 +325,11 @@ fn lag(joined: &Joined, incident: &Incident) -> u64 {
     let during = micros(incident.from)..=micros(incident.to);
     let lags = joined.runs.iter().flat_map(|run| &run.notes).filter_map(|(at, note)| match note {
         Note::Status(note) if during.contains(at) && note.status.role == RaftRole::Leader => {
-            let member = note.status.members.iter().find(|member| member.node_id == incident.nodes[0])?;
-            let matched =
-                member.matched.filter(|matched| matched.0 > 0 && member.node_id != note.status.node_id)?;
+            let member =
+                note.status.members.iter().find(|member| member.node_id == incident.nodes[0])?;
+            let matched = member
+                .matched
+                .filter(|matched| matched.0 > 0 && member.node_id != note.status.node_id)?;
             Some(note.status.commit_index.0.saturating_sub(matched.0))
         }
         _ => None,

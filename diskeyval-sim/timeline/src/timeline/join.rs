@@ -1,9 +1,10 @@
 //! Puts the notes of several process runs on one time axis, in microseconds.
 //!
 //! 1. A message has the same id at its sender and its receiver.
-//! 2. The quickest messages between two runs are taken to be equally quick in both directions. That gives the difference of their
-//!    clocks. Runs that exchanged none are placed by the time of day.
-//! 3. Clocks drift, so a run is moved forward wherever it would receive a message before that was sent.
+//! 2. The quickest messages between two runs are taken to be equally quick in both directions. That
+//!    gives the difference of their clocks. Runs that exchanged none are placed by the time of day.
+//! 3. Clocks drift, so a run is moved forward wherever it would receive a message before that was
+//!    sent.
 
 use diskeyval_core::NodeId;
 use diskeyval_core::record::{FlightRecording, Message, Note};
@@ -12,7 +13,8 @@ use diskeyval_proto::internal::{SmallMap, SmallSort};
 /// All notes.
 #[derive(Debug, Default)]
 pub(super) struct Joined {
-    /// All nodes that a recording is of or has messages of, in order. Everything else names them by their place.
+    /// All nodes that a recording is of or has messages of, in order. Everything else names them by
+    /// their place.
     pub(super) names: Vec<NodeId>,
     /// In the order of their starts.
     pub(super) runs: Vec<Run>,
@@ -36,7 +38,8 @@ pub(super) struct Run {
     pub(super) to: i64,
     /// The periods of which all messages are recorded.
     pub(super) detailed: Vec<(i64, i64)>,
-    /// The periods by which it was moved forward (rule 3). No time has passed for this run in those.
+    /// The periods by which it was moved forward (rule 3). No time has passed for this run in
+    /// those.
     skipped: Vec<(i64, i64)>,
     pub(super) notes: Vec<(i64, Note)>,
     /// The nodes that its messages name.
@@ -78,19 +81,26 @@ enum OtherEnd {
 impl Joined {
     pub(super) fn of(recordings: Vec<FlightRecording>) -> Joined {
         let recordings = merged(recordings);
-        let nodes =
-            recordings.iter().flat_map(|recording| recording.peers().iter().chain([&recording.run().node]));
+        let nodes = recordings
+            .iter()
+            .flat_map(|recording| recording.peers().iter().chain([&recording.run().node]));
         let mut names: Vec<NodeId> = nodes.cloned().collect();
         names.small_sort();
         names.dedup();
-        let mut runs: Vec<Run> = recordings.iter().map(|recording| Run::of(recording, &names)).collect();
+        let mut runs: Vec<Run> =
+            recordings.iter().map(|recording| Run::of(recording, &names)).collect();
         let ends = match_messages(&runs);
         let by_time_of_day = align(&mut runs, &ends);
         keep_causality(&mut runs, &ends);
 
-        let first = runs.iter().map(|run| run.notes.first().map_or(run.to, |(at, _)| *at)).min().unwrap_or(0);
+        let first = runs
+            .iter()
+            .map(|run| run.notes.first().map_or(run.to, |(at, _)| *at))
+            .min()
+            .unwrap_or(0);
         runs.iter_mut().for_each(|run| run.shift(-first));
-        let timeouts = recordings.iter().map(|recording| recording.run().election_timeout.cast_signed());
+        let timeouts =
+            recordings.iter().map(|recording| recording.run().election_timeout.cast_signed());
         let election_timeout = timeouts.max().unwrap_or(0);
         let passages = passages(&runs, &ends, election_timeout / 2);
         runs.small_sort_by_key(|run| (run.from, run.node));
@@ -107,7 +117,8 @@ impl Joined {
     /// Returns how much time has passed for a node between two points of the axis.
     pub(super) fn passed_for(&self, node: usize, from: i64, to: i64) -> i64 {
         let skipped = self.runs.iter().filter(|run| run.node == node).flat_map(|run| &run.skipped);
-        to - from - skipped.map(|(begin, end)| (to.min(*end) - from.max(*begin)).max(0)).sum::<i64>()
+        to - from
+            - skipped.map(|(begin, end)| (to.min(*end) - from.max(*begin)).max(0)).sum::<i64>()
     }
 }
 
@@ -115,7 +126,8 @@ impl Joined {
 fn merged(recordings: Vec<FlightRecording>) -> Vec<FlightRecording> {
     let mut runs: Vec<FlightRecording> = Vec::new();
     for recording in recordings {
-        let other = runs.iter_mut().try_fold(recording, |recording, run| run.merge(recording).err());
+        let other =
+            runs.iter_mut().try_fold(recording, |recording, run| run.merge(recording).err());
         runs.extend(other);
     }
     runs.small_sort_by_key(|recording| {
@@ -130,7 +142,10 @@ impl Run {
         let notes: Vec<(i64, Note)> =
             recording.notes().into_iter().map(|(at, note)| (at.cast_signed(), note)).collect();
         let [taken, since_1970] = <[u64; 2]>::from(recording.taken()).map(u64::cast_signed);
-        let to = notes.iter().find(|(_, note)| matches!(note, Note::Ended(_))).map_or(taken, |(at, _)| *at);
+        let to = notes
+            .iter()
+            .find(|(_, note)| matches!(note, Note::Ended(_)))
+            .map_or(taken, |(at, _)| *at);
         let period = |(from, until): (u64, u64)| (from.cast_signed(), until.cast_signed().min(to));
         Run {
             node: place(&recording.run().node),
@@ -175,11 +190,16 @@ fn match_messages(runs: &[Run]) -> Vec<Vec<OtherEnd>> {
                 _ => continue,
             };
             message.peer = 0;
-            all.push(((u32::from_le_bytes(message.id), nodes, message), is_received, (number, place)));
+            all.push((
+                (u32::from_le_bytes(message.id), nodes, message),
+                is_received,
+                (number, place),
+            ));
         }
     }
     all.sort_unstable();
-    let mut ends: Vec<Vec<OtherEnd>> = runs.iter().map(|run| vec![OtherEnd::None; run.notes.len()]).collect();
+    let mut ends: Vec<Vec<OtherEnd>> =
+        runs.iter().map(|run| vec![OtherEnd::None; run.notes.len()]).collect();
     for same in all.chunk_by(|one, other| one.0 == other.0) {
         match same {
             [_] => {}
@@ -212,27 +232,31 @@ fn align(runs: &mut [Run], ends: &[Vec<OtherEnd>]) -> usize {
     let least: SmallMap<(usize, usize), i64> =
         delays.into_iter().map(|(runs, delays)| (runs, quick(delays))).collect();
     // How far the clock of the second run is ahead, with how uncertain that is.
-    let ahead = |one: usize, other: usize| match (least.get(&(one, other)), least.get(&(other, one))) {
-        (Some(there), Some(back)) => Some(((there + back).abs(), (there - back) / 2)),
-        (Some(there), None) => Some((i64::MAX, *there)),
-        (None, Some(back)) => Some((i64::MAX, -back)),
-        (None, None) => None,
-    };
-    let (mut shifts, mut by_time_of_day) = (SmallMap::from_iter((!runs.is_empty()).then_some((0, 0))), 0);
+    let ahead =
+        |one: usize, other: usize| match (least.get(&(one, other)), least.get(&(other, one))) {
+            (Some(there), Some(back)) => Some(((there + back).abs(), (there - back) / 2)),
+            (Some(there), None) => Some((i64::MAX, *there)),
+            (None, Some(back)) => Some((i64::MAX, -back)),
+            (None, None) => None,
+        };
+    let (mut shifts, mut by_time_of_day) =
+        (SmallMap::from_iter((!runs.is_empty()).then_some((0, 0))), 0);
     while let Some(first) = (0..runs.len()).find(|run| !shifts.contains_key(run)) {
         let open = (first..runs.len()).filter(|run| !shifts.contains_key(run));
-        let pairs = open.flat_map(|run| shifts.iter().map(move |(placed, shift)| (run, *placed, *shift)));
+        let pairs =
+            open.flat_map(|run| shifts.iter().map(move |(placed, shift)| (run, *placed, *shift)));
         let by_messages = pairs.clone().filter_map(|(run, placed, shift)| {
             ahead(placed, run).map(|(uncertainty, ahead)| (uncertainty, run, shift - ahead))
         });
-        let (run, shift) = by_messages.min().map(|(_, run, shift)| (run, shift)).unwrap_or_else(|| {
-            // Two runs of one node probably have the same clock.
-            let (run, placed, shift) = pairs
-                .min_by_key(|(run, placed, _)| runs[*run].node != runs[*placed].node)
-                .expect("one is open");
-            by_time_of_day += 1;
-            (run, shift + runs[run].to_time_of_day - runs[placed].to_time_of_day)
-        });
+        let (run, shift) =
+            by_messages.min().map(|(_, run, shift)| (run, shift)).unwrap_or_else(|| {
+                // Two runs of one node probably have the same clock.
+                let (run, placed, shift) = pairs
+                    .min_by_key(|(run, placed, _)| runs[*run].node != runs[*placed].node)
+                    .expect("one is open");
+                by_time_of_day += 1;
+                (run, shift + runs[run].to_time_of_day - runs[placed].to_time_of_day)
+            });
         shifts.insert(run, shift);
     }
     shifts.into_iter().for_each(|(run, shift)| runs[run].shift(shift));
@@ -250,7 +274,9 @@ fn keep_causality(runs: &mut [Run], ends: &[Vec<OtherEnd>]) {
         for run in 0..runs.len() {
             while let Some((at, note)) = runs[run].notes.get(next[run]) {
                 let (at, mut shift) = (*at, steps[run].last().map_or(0, |(_, shift)| *shift));
-                if let (Note::Received(_), OtherEnd::At((sender, place))) = (note, ends[run][next[run]]) {
+                if let (Note::Received(_), OtherEnd::At((sender, place))) =
+                    (note, ends[run][next[run]])
+                {
                     if place < next[sender] && runs[sender].notes[place].0 > at + shift {
                         shift = runs[sender].notes[place].0 - at;
                         steps[run].push((at, shift));
@@ -267,12 +293,15 @@ fn keep_causality(runs: &mut [Run], ends: &[Vec<OtherEnd>]) {
     }
     for (run, steps) in runs.iter_mut().zip(steps) {
         run.move_marks(|at| at + steps[steps.partition_point(|(from, _)| *from <= at) - 1].1);
-        run.skipped =
-            steps.array_windows().map(|[(_, before), (at, after)]| (at + before, at + after)).collect();
+        run.skipped = steps
+            .array_windows()
+            .map(|[(_, before), (at, after)]| (at + before, at + after))
+            .collect();
     }
 }
 
-/// `patience` is how long a receiver has to be recorded after a message was sent, for that to be missing.
+/// `patience` is how long a receiver has to be recorded after a message was sent, for that to be
+/// missing.
 fn passages(runs: &[Run], ends: &[Vec<OtherEnd>], patience: i64) -> Vec<Passage> {
     let mut passages = Vec::new();
     for (run, ends) in runs.iter().zip(ends) {
@@ -283,8 +312,10 @@ fn passages(runs: &[Run], ends: &[Vec<OtherEnd>], patience: i64) -> Vec<Passage>
                 OtherEnd::At((run, place)) => Fate::Arrived(runs[*run].notes[*place].0),
                 OtherEnd::Unclear => Fate::Unknown,
                 OtherEnd::None => {
-                    let mut periods = runs.iter().filter(|run| run.node == to).flat_map(|run| &run.detailed);
-                    let covering = periods.find(|(from, until)| *from <= sent && sent + patience <= *until);
+                    let mut periods =
+                        runs.iter().filter(|run| run.node == to).flat_map(|run| &run.detailed);
+                    let covering =
+                        periods.find(|(from, until)| *from <= sent && sent + patience <= *until);
                     covering.map_or(Fate::Unknown, |(_, until)| Fate::Missing(*until))
                 }
             };

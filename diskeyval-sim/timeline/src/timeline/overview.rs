@@ -1,4 +1,5 @@
-//! The top of a timeline's page: the answer in a sentence, and a strip with the roles and faults of each node, in UTC.
+//! The top of a timeline's page: the answer in a sentence, and a strip with the roles and faults of
+//! each node, in UTC.
 
 use core::cmp::Reverse;
 use core::time::Duration;
@@ -68,8 +69,8 @@ impl Timeline {
             reasons.push(format!("and {} more", faults.len() - MOST_NAMED));
         }
         // Nodes without a recording may have had a leader.
-        let has_all =
-            (0..self.joined.names.len()).all(|node| self.joined.runs.iter().any(|run| run.node == node));
+        let has_all = (0..self.joined.names.len())
+            .all(|node| self.joined.runs.iter().any(|run| run.node == node));
         format!(
             "No {}leader for {} from {} UTC{}{}. Then {}.",
             if has_all { "" } else { "known " },
@@ -77,9 +78,10 @@ impl Timeline {
             self.time_of_day(period.from),
             if reasons.is_empty() { "" } else { ": " },
             reasons.join("; "),
-            period
-                .election
-                .map_or("the recordings end".to_owned(), |next| format!("{} was elected", next.leader)),
+            period.election.map_or("the recordings end".to_owned(), |next| format!(
+                "{} was elected",
+                next.leader
+            )),
         )
     }
 

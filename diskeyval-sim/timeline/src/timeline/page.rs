@@ -14,22 +14,27 @@ use crate::notes::{Note, What};
 use crate::picture::escape::html;
 use crate::time::Time;
 
-/// How many messages, requests and disk operations a page has at most. A browser draws that many at once.
+/// How many messages, requests and disk operations a page has at most. A browser draws that many at
+/// once.
 const MOST_DETAILS: usize = 20_000;
 
 /// Notes that are drawn together or not at all, each with its time.
 type Item = Vec<(i64, What)>;
 
 impl Timeline {
-    /// Returns the tables and the picture as an HTML page that needs no network. If there are too many messages, it has those next
-    /// to faults and elections, or to the moment `at`. It opens at that moment, or else at the longest time without a leader, or else
-    /// at the longest fault.
+    /// Returns the tables and the picture as an HTML page that needs no network. If there are too
+    /// many messages, it has those next to faults and elections, or to the moment `at`. It opens at
+    /// that moment, or else at the longest time without a leader, or else at the longest fault.
     pub fn page(&self, at: Option<Duration>) -> String {
         let names: Vec<String> = self.joined.names.iter().map(ToString::to_string).collect();
         let line = |note: &Note| {
             let mut line = String::new();
             note.write(&mut line, &|node| names[node].clone()).expect("a string takes it");
-            if matches!(note.what, What::Crash { .. }) { line.replace(" crashes", " is down") } else { line }
+            if matches!(note.what, What::Crash { .. }) {
+                line.replace(" crashes", " is down")
+            } else {
+                line
+            }
         };
         let (notes, left_out) = self.notes(at);
         let title = format!("timeline of {}", html(&names.join(", ")));
@@ -38,7 +43,11 @@ impl Timeline {
 
     fn header(&self, at: Option<Duration>, left_out: usize) -> String {
         let link = |at: Duration| {
-            format!(r#"<button type="button" data-at="{}">{}</button>"#, at.as_nanos(), self.time_of_day(at))
+            format!(
+                r#"<button type="button" data-at="{}">{}</button>"#,
+                at.as_nanos(),
+                self.time_of_day(at)
+            )
         };
         let mut tables = String::new();
         for Table { title, head, rows } in self.tables() {
@@ -46,8 +55,10 @@ impl Timeline {
                 tables += &format!("<h2>{title}: none</h2>\n");
                 continue;
             }
-            tables +=
-                &format!("<h2>{title}</h2><table><tr><th>UTC</th><th>{}</th></tr>\n", head.join("</th><th>"));
+            tables += &format!(
+                "<h2>{title}</h2><table><tr><th>UTC</th><th>{}</th></tr>\n",
+                head.join("</th><th>")
+            );
             for (at, cells) in rows {
                 let cells: Vec<String> = cells.iter().map(|cell| html(cell)).collect();
                 tables += &format!(
@@ -62,12 +73,18 @@ impl Timeline {
         let mut summary = self.summary();
         if left_out > 0 {
             summary += &format!(
-                " The picture leaves out {left_out} messages and operations: --at draws those of any moment."
+                " The picture leaves out {left_out} messages and operations: --at draws those of \
+                 any moment."
             );
         }
-        let tables =
-            format!(r#"<details id="tables" open><summary>tables</summary><div>{tables}</div></details>"#);
-        format!("{}<div class=\"replay\" id=\"why\">{}</div>\n{tables}\n", self.overview(at), html(&summary))
+        let tables = format!(
+            r#"<details id="tables" open><summary>tables</summary><div>{tables}</div></details>"#
+        );
+        format!(
+            "{}<div class=\"replay\" id=\"why\">{}</div>\n{tables}\n",
+            self.overview(at),
+            html(&summary)
+        )
     }
 
     /// Returns what is drawn, and how many details are not.
@@ -80,18 +97,24 @@ impl Timeline {
             of_run(run, &mut drawn, &mut details);
         }
         self.incidents.iter().for_each(|incident| self.of_incident(incident, &mut drawn));
-        let messages = (1..).zip(&self.joined.passages).map(|(word, passage)| of_passage(word, passage));
+        let messages =
+            (1..).zip(&self.joined.passages).map(|(word, passage)| of_passage(word, passage));
         details.extend(messages);
 
         let moments = self.incidents.iter().flat_map(|incident| [incident.from, incident.to]);
-        let moments = moments.chain(self.elections.iter().map(|election| election.at)).chain([self.length()]);
-        let mut moments: Vec<i64> = at.map_or_else(|| moments.map(micros).collect(), |at| vec![micros(at)]);
+        let moments =
+            moments.chain(self.elections.iter().map(|election| election.at)).chain([self.length()]);
+        let mut moments: Vec<i64> =
+            at.map_or_else(|| moments.map(micros).collect(), |at| vec![micros(at)]);
         moments.small_sort();
         let distance = |item: &Item| {
             let (at, next) = (item[0].0, moments.partition_point(|moment| *moment < item[0].0));
             let is_vote = matches!(&item[0].1, What::Send { kind, .. } if kind.contains("vote"));
-            let around =
-                moments[next.saturating_sub(1)..].iter().take(2).map(|moment| moment.abs_diff(at)).min();
+            let around = moments[next.saturating_sub(1)..]
+                .iter()
+                .take(2)
+                .map(|moment| moment.abs_diff(at))
+                .min();
             around.filter(|_| !is_vote)
         };
         details.small_sort_by_cached_key(distance);
@@ -105,7 +128,9 @@ impl Timeline {
         for items in left_out.chunk_by(|one, other| gap(one) == gap(other)) {
             drawn.push((
                 items[0][0].0,
-                What::Phase { text: format!("{} messages and operations are left out", items.len()) },
+                What::Phase {
+                    text: format!("{} messages and operations are left out", items.len()),
+                },
             ));
         }
 
@@ -118,7 +143,8 @@ impl Timeline {
     }
 
     fn of_incident(&self, incident: &Incident, drawn: &mut Item) {
-        let nodes: Vec<usize> = incident.nodes.iter().filter_map(|name| self.joined.node(name)).collect();
+        let nodes: Vec<usize> =
+            incident.nodes.iter().filter_map(|name| self.joined.node(name)).collect();
         let (from, to, node) = (micros(incident.from), micros(incident.to), nodes[0]);
         drawn.push((from, What::Disturb { nodes: vec![node], text: incident.headline() }));
         let mut block = |one: usize, other: usize| {
@@ -139,8 +165,11 @@ impl Timeline {
             // Without a later recording, the lane would not show that the node has come back.
             Cause::Stopped
                 if to < self.joined.end
-                    && !self.joined.runs.iter().any(|run| run.node == node && run.from >= from) => {}
-            Cause::Killed | Cause::Stopped => drawn.push((from, What::Crash { node, wiped: false })),
+                    && !self.joined.runs.iter().any(|run| run.node == node && run.from >= from) => {
+            }
+            Cause::Killed | Cause::Stopped => {
+                drawn.push((from, What::Crash { node, wiped: false }))
+            }
             Cause::Halted(text) => drawn.push((from, What::Halt { node, text: text.clone() })),
             _ => {}
         }
@@ -166,17 +195,22 @@ fn of_run(run: &Run, drawn: &mut Item, details: &mut Vec<Item>) {
                 }
             }
             Recorded::LinkUp(peer) => drawn.push((at, event(format!("links to {peer}")))),
-            Recorded::LinkDown(peer, why) => drawn.push((at, event(format!("has lost {peer}: {why}")))),
-            Recorded::Event(text) => details.push(vec![(at, event(text.clone()))]),
-            Recorded::Stalled(span) => {
-                drawn.extend([(at - span.cast_signed(), What::Freeze { node }), (at, What::Thaw { node })])
+            Recorded::LinkDown(peer, why) => {
+                drawn.push((at, event(format!("has lost {peer}: {why}"))))
             }
+            Recorded::Event(text) => details.push(vec![(at, event(text.clone()))]),
+            Recorded::Stalled(span) => drawn.extend([
+                (at - span.cast_signed(), What::Freeze { node }),
+                (at, What::Thaw { node }),
+            ]),
             Recorded::Status(note)
                 if standing.replace(&note.status.standing) != Some(&note.status.standing) =>
             {
                 drawn.push((at, event(format!("status: {:?}", note.status.standing))));
             }
-            Recorded::Commit(index) => details.push(vec![(at, What::Commit { node, index: *index })]),
+            Recorded::Commit(index) => {
+                details.push(vec![(at, What::Commit { node, index: *index })])
+            }
             Recorded::Disk(done) => {
                 let text = format!(
                     "disk: {} of {} bytes took {}: {}",
@@ -185,10 +219,12 @@ fn of_run(run: &Run, drawn: &mut Item, details: &mut Vec<Item>) {
                     short(done.took),
                     done.verdict
                 );
-                details.push(vec![(at, What::Disk { node, text: text.replace(" of 0 bytes", "") })]);
+                details
+                    .push(vec![(at, What::Disk { node, text: text.replace(" of 0 bytes", "") })]);
             }
             Recorded::Requests(requests) => {
-                let [queued, disk, majority] = [requests.queued, requests.disk, requests.majority].map(short);
+                let [queued, disk, majority] =
+                    [requests.queued, requests.disk, requests.majority].map(short);
                 let text = format!(
                     "{}: {queued} for a turn, {disk} for the disk, {majority} for a majority",
                     requests.verdict
@@ -214,7 +250,10 @@ fn of_passage(word: u64, Passage { from, to, message, sent, fate }: &Passage) ->
         // An arrow to the end of the picture would say that it never arrived.
         Fate::Unknown => vec![(
             *sent,
-            What::Event { node: *from, text: format!("sends {message}; its arrival is not recorded") },
+            What::Event {
+                node: *from,
+                text: format!("sends {message}; its arrival is not recorded"),
+            },
         )],
     }
 }

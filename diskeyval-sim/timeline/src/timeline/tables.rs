@@ -40,8 +40,11 @@ pub(super) fn short(micros: u64) -> String {
 /// Says what requests were.
 pub(super) fn what(requests: &Requests) -> String {
     let Requests { kind, count, key, size, .. } = requests;
-    let key =
-        if *key == [0; 4] { String::new() } else { format!(" of key #{:08x}", u32::from_be_bytes(*key)) };
+    let key = if *key == [0; 4] {
+        String::new()
+    } else {
+        format!(" of key #{:08x}", u32::from_be_bytes(*key))
+    };
     let more = if *count > 1 { format!(" and {} more", count - 1) } else { String::new() };
     format!("{kind}{key} ({size} bytes){more}")
 }
@@ -61,17 +64,26 @@ impl Timeline {
     }
 
     pub(super) fn summary(&self) -> String {
-        let (runs, length, start) = (self.joined.runs.len(), Short(self.length()), utc(self.start()));
+        let (runs, length, start) =
+            (self.joined.runs.len(), Short(self.length()), utc(self.start()));
         let has_run = |node: &usize| self.joined.runs.iter().any(|run| run.node == *node);
-        let (with, without): (Vec<usize>, Vec<usize>) = (0..self.joined.names.len()).partition(has_run);
+        let (with, without): (Vec<usize>, Vec<usize>) =
+            (0..self.joined.names.len()).partition(has_run);
         let names = |nodes: &[usize]| {
-            nodes.iter().map(|node| self.joined.names[*node].as_str()).collect::<Vec<_>>().join(", ")
+            nodes
+                .iter()
+                .map(|node| self.joined.names[*node].as_str())
+                .collect::<Vec<_>>()
+                .join(", ")
         };
-        let runs = if runs > with.len() { format!(" in {runs} process runs") } else { String::new() };
+        let runs =
+            if runs > with.len() { format!(" in {runs} process runs") } else { String::new() };
         let mut summary = format!("{}{runs}: {length} from {start}.", names(&with));
         if !without.is_empty() {
-            summary +=
-                &format!(" There is no recording of {}, whose faults look like cuts.", names(&without));
+            summary += &format!(
+                " There is no recording of {}, whose faults look like cuts.",
+                names(&without)
+            );
         }
         if self.joined.by_time_of_day > 0 {
             summary += " Some runs share no recorded message, and are placed by the time of day.";
@@ -82,21 +94,25 @@ impl Timeline {
     pub(super) fn tables(&self) -> [Table; 3] {
         let fault = |place: Option<usize>| place.map(|place| &self.incidents[place]);
         let election = |Election { at, term, leader, is_handed_over, after }: &Election| {
-            let after =
-                fault(*after).map(|fault| format!("{} after: {}", Short(*at - fault.from), fault.headline()));
+            let after = fault(*after)
+                .map(|fault| format!("{} after: {}", Short(*at - fault.from), fault.headline()));
             (
                 *at,
                 vec![
                     term.to_string(),
                     leader.to_string(),
-                    after.or(is_handed_over.then(|| "it was handed over".into())).unwrap_or_default(),
+                    after
+                        .or(is_handed_over.then(|| "it was handed over".into()))
+                        .unwrap_or_default(),
                 ],
             )
         };
         let slow = |Slow { at, node, requests, during }: &Slow| {
-            let times = [requests.took(), requests.queued, requests.disk, requests.majority].map(short);
-            let during =
-                fault(*during).map(|fault| format!("; meanwhile {}", fault.headline())).unwrap_or_default();
+            let times =
+                [requests.took(), requests.queued, requests.disk, requests.majority].map(short);
+            let during = fault(*during)
+                .map(|fault| format!("; meanwhile {}", fault.headline()))
+                .unwrap_or_default();
             let what = format!("{}: {}{during}", what(requests), requests.verdict);
             (*at, [node.to_string()].into_iter().chain(times).chain([what]).collect())
         };
@@ -113,11 +129,20 @@ impl Timeline {
             },
             Table {
                 title: "Slowest requests",
-                head: &["second", "node", "took", "for a turn", "for the disk", "for a majority", "what"],
+                head: &[
+                    "second",
+                    "node",
+                    "took",
+                    "for a turn",
+                    "for the disk",
+                    "for a majority",
+                    "what",
+                ],
                 rows: self.slowest.iter().map(slow).collect(),
             },
         ];
-        let cells = tables.iter_mut().flat_map(|table| &mut table.rows).flat_map(|(_, cells)| cells);
+        let cells =
+            tables.iter_mut().flat_map(|table| &mut table.rows).flat_map(|(_, cells)| cells);
         cells.for_each(|cell| *cell = self.with_hosts(cell));
         tables
     }
@@ -132,17 +157,30 @@ impl fmt::Display for Timeline {
                 continue;
             }
             let has_utc = f.alternate();
-            let head: Vec<String> =
-                ["UTC"].iter().filter(|_| has_utc).chain(head).map(|cell| (*cell).to_owned()).collect();
+            let head: Vec<String> = ["UTC"]
+                .iter()
+                .filter(|_| has_utc)
+                .chain(head)
+                .map(|cell| (*cell).to_owned())
+                .collect();
             let rows = rows.into_iter().map(|(at, cells)| {
-                has_utc.then(|| self.time_of_day(at)).into_iter().chain([seconds(at)]).chain(cells).collect()
+                has_utc
+                    .then(|| self.time_of_day(at))
+                    .into_iter()
+                    .chain([seconds(at)])
+                    .chain(cells)
+                    .collect()
             });
             let lines: Vec<Vec<String>> = [head.clone()].into_iter().chain(rows).collect();
-            let width = |column: usize| lines.iter().map(|line| line[column].len()).max().unwrap_or(0);
+            let width =
+                |column: usize| lines.iter().map(|line| line[column].len()).max().unwrap_or(0);
             writeln!(f, "\n{title}")?;
             for line in &lines {
                 let padded = |(column, cell): (usize, &String)| {
-                    format!("  {cell:0$}", if column + 1 < head.len() { width(column).min(80) } else { 0 })
+                    format!(
+                        "  {cell:0$}",
+                        if column + 1 < head.len() { width(column).min(80) } else { 0 }
+                    )
                 };
                 let line: String = line.iter().enumerate().map(padded).collect();
                 // Reasons are texts of other machines.

@@ -1,5 +1,5 @@
-//! One replica of a service: a store, and callers that use it. `compare.py` starts three, and sends each a line of JSON for each
-//! [`Order`].
+//! One replica of a service: a store, and callers that use it. `compare.py` starts three, and sends
+//! each a line of JSON for each [`Order`].
 
 #[cfg(feature = "etcd")]
 mod etcd;
@@ -119,7 +119,12 @@ async fn call_until(store: Arc<impl Store>, ops: Vec<Op>, caller: usize, end: In
     results
 }
 
-async fn run<S: Store>(store: &Arc<S>, ops: &[Op], callers: &[usize], end: Instant) -> Vec<Results> {
+async fn run<S: Store>(
+    store: &Arc<S>,
+    ops: &[Op],
+    callers: &[usize],
+    end: Instant,
+) -> Vec<Results> {
     let mut tasks = tokio::task::JoinSet::new();
     for caller in callers {
         let calls = call_until(store.clone(), ops.to_vec(), *caller, end);
@@ -140,7 +145,8 @@ async fn serve(store: impl Store) -> Result {
             Order::Results => json!(results),
             Order::Run { ops, callers, seconds } => {
                 let began = Instant::now();
-                results = run(&store, &ops, &callers, began + Duration::from_secs_f64(seconds)).await;
+                results =
+                    run(&store, &ops, &callers, began + Duration::from_secs_f64(seconds)).await;
                 json!(began.elapsed().as_secs_f64())
             }
         };

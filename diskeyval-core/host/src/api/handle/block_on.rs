@@ -21,8 +21,8 @@ thread_local! {
     static MUST_NOT_WAIT: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs a callback of the program on the thread of a driver. If the callback would [`wait`], it panics instead: only this thread
-/// could end the wait.
+/// Runs a callback of the program on the thread of a driver. If the callback would [`wait`], it
+/// panics instead: only this thread could end the wait.
 ///
 /// # Errors
 /// The callback has panicked.
@@ -57,10 +57,12 @@ impl Wake for Parked {
     }
 }
 
-/// Blocks this thread until the future is ready. Calls can be nested: a callback of the program may call `wait` again.
+/// Blocks this thread until the future is ready. Calls can be nested: a callback of the program may
+/// call `wait` again.
 pub fn wait<T>(future: impl Future<Output = T>) -> T {
     let (parked, waker) = PARKED.take().unwrap_or_else(|| {
-        let parked = Arc::new(Parked { thread: thread::current(), is_woken: AtomicBool::new(false) });
+        let parked =
+            Arc::new(Parked { thread: thread::current(), is_woken: AtomicBool::new(false) });
         (parked.clone(), parked.into())
     });
     let outer = DEADLINE.take();
@@ -70,7 +72,11 @@ pub fn wait<T>(future: impl Future<Output = T>) -> T {
     found
 }
 
-fn wait_with<T>(parked: &Parked, waker: &Waker, mut future: Pin<&mut impl Future<Output = T>>) -> T {
+fn wait_with<T>(
+    parked: &Parked,
+    waker: &Waker,
+    mut future: Pin<&mut impl Future<Output = T>>,
+) -> T {
     loop {
         DEADLINE.set(None);
         if let Poll::Ready(found) = future.as_mut().poll(&mut Context::from_waker(waker)) {
@@ -80,7 +86,8 @@ fn wait_with<T>(parked: &Parked, waker: &Waker, mut future: Pin<&mut impl Future
         while !parked.is_woken.swap(false, Ordering::Acquire) {
             assert!(
                 !MUST_NOT_WAIT.get(),
-                "a callback of `on_complete_inline` waits on the thread of a node: use `on_complete`, or a call that returns a `Pending`"
+                "a callback of `on_complete_inline` waits on the thread of a node: use \
+                 `on_complete`, or a call that returns a `Pending`"
             );
             match deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())) {
                 None => thread::park(),

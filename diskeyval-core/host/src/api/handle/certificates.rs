@@ -20,20 +20,26 @@ impl Handle {
         renewed.ok_or(RenewalError::NoFiles)
     }
 
-    /// Reads the certificate files of the node and the files of the Redis port again. May block. Returns `None` if the certificates of
-    /// the node are unchanged.
+    /// Reads the certificate files of the node and the files of the Redis port again. May block.
+    /// Returns `None` if the certificates of the node are unchanged.
     ///
     /// # Errors
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
         let renewed = self.shared.renew(self.budget, Renewal::reload);
-        let port_has_files = self.shared.inbox.redis_files.get().map_or(Ok(false), |files| files.reload())?;
-        if port_has_files && matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
+        let port_has_files =
+            self.shared.inbox.redis_files.get().map_or(Ok(false), |files| files.reload())?;
+        if port_has_files && matches!(renewed, Err(RenewalError::NoFiles)) {
+            Ok(None)
+        } else {
+            renewed
+        }
     }
 }
 
 impl NodeShared {
-    /// Returns the interval at which to poll the certificate files, or `None` if there are no files.
+    /// Returns the interval at which to poll the certificate files, or `None` if there are no
+    /// files.
     pub fn look_every(&self) -> Option<Duration> {
         lock(self.renewal.as_ref()?).look_every()
     }
@@ -50,7 +56,8 @@ impl NodeShared {
         take: impl FnOnce(&mut Renewal) -> Result<Option<Policy>, RenewalError>,
     ) -> Result<Option<Pending<()>>, RenewalError> {
         let Some(renewal) = &self.renewal else { return Ok(None) };
-        // Hold the lock until the certificates are queued, so that the driver gets the newest ones last.
+        // Hold the lock until the certificates are queued, so that the driver gets the newest ones
+        // last.
         let mut renewal = lock(renewal);
         let taken = take(&mut renewal);
         self.inbox.troubles.set(Trouble::CertificateFiles, renewal.problem());

@@ -1,7 +1,8 @@
-//! The leases and locks that the program has. Those of callers that still wait for a lock are not here.
+//! The leases and locks that the program has. Those of callers that still wait for a lock are not
+//! here.
 //!
-//! A shutdown spares a plain lease only once the program has read its remaining time. If it spared all, a
-//! registration would outlive each deploy.
+//! A shutdown spares a plain lease only once the program has read its remaining time. If it spared
+//! all, a registration would outlive each deploy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -27,7 +28,8 @@ struct Held {
     plain: BTreeSet<u64>,
     /// With their keys in the queues.
     locks: BTreeMap<u64, Bytes>,
-    /// The leases that only the program may end: those of locks, and those whose remaining time it has read.
+    /// The leases that only the program may end: those of locks, and those whose remaining time it
+    /// has read.
     spared: BTreeSet<u64>,
     /// The locks that this process holds for the commands of other processes.
     of_commands: BTreeSet<u64>,
@@ -45,7 +47,8 @@ impl HeldLeases {
         Ok(())
     }
 
-    /// Notes that the program is about to learn how long a lease is valid at least. A shutdown has to keep that promise.
+    /// Notes that the program is about to learn how long a lease is valid at least. A shutdown has
+    /// to keep that promise.
     pub(super) fn promise(&self, number: u64) {
         let mut held = lock(&self.held);
         if held.plain.contains(&number) && !self.are_recalled() {
@@ -80,7 +83,8 @@ impl HeldLeases {
         self.last_spared_released.notify(usize::MAX);
     }
 
-    /// From now on all leases count as lost, and the program gets no new one. Returns those that are spared.
+    /// From now on all leases count as lost, and the program gets no new one. Returns those that
+    /// are spared.
     pub(super) fn recall(&self) -> Vec<u64> {
         let held = lock(&self.held);
         self.are_recalled.store(true, Ordering::Relaxed);

@@ -9,8 +9,8 @@ use crate::api::lock_queue::queue_prefix;
 
 /// The process that holds a lock, or has won an election.
 ///
-/// This is what the cluster knows. The process itself may not have noticed yet, or may be dead until its time
-/// to live is over.
+/// This is what the cluster knows. The process itself may not have noticed yet, or may be dead
+/// until its time to live is over.
 #[doc(alias = "leader")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -51,8 +51,8 @@ fn holder_in(queue: &MirrorView<Bytes>) -> Option<Holder> {
 /// Follows who holds a lock, or has won an election
 /// ([`Store::watch_holder`](crate::store::Store::watch_holder)).
 ///
-/// Like a [`Mirror`], it can be stale, and can skip a holder. Only a [`Lock`](crate::Lock) says that this
-/// process holds the lock. It keeps its client running, but not its node.
+/// Like a [`Mirror`], it can be stale, and can skip a holder. Only a [`Lock`](crate::Lock) says
+/// that this process holds the lock. It keeps its client running, but not its node.
 #[derive(Clone, Debug)]
 pub struct HolderWatcher {
     queue: Mirror<Bytes>,
@@ -69,8 +69,8 @@ impl HolderWatcher {
         holder_in(&self.queue.view())
     }
 
-    /// Waits until the holder is another one than this method has returned last, or than at the beginning.
-    /// Returns the new one.
+    /// Waits until the holder is another one than this method has returned last, or than at the
+    /// beginning. Returns the new one.
     ///
     /// # Errors
     /// As [`Mirror::changed`].

@@ -8,12 +8,14 @@ use super::{Handle, Pending, answered};
 use crate::clock::since_1970;
 use crate::disk::recover::warn_if_ahead;
 
-/// The default time limit. Replicas that have just started need 10 s of it, and their names may take 30 s to list them.
+/// The default time limit. Replicas that have just started need 10 s of it, and their names may
+/// take 30 s to list them.
 pub(crate) const INIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const VOTERS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Wakes the driver when it is dropped, so that the engine learns at once of a request that was dropped before.
+/// Wakes the driver when it is dropped, so that the engine learns at once of a request that was
+/// dropped before.
 struct Waking<'h>(&'h Handle);
 
 impl Drop for Waking<'_> {
@@ -23,18 +25,21 @@ impl Drop for Waking<'_> {
 }
 
 impl Handle {
-    /// Permits a new, empty cluster, and waits until it serves. Returns `false` if there is one already.
+    /// Permits a new, empty cluster, and waits until it serves. Returns `false` if there is one
+    /// already.
     pub async fn init(&self) -> Result<bool, Error> {
         let handle = self.with_default_timeout(INIT_TIMEOUT);
         let end = handle.deadline();
-        let is_new = self.withdrawn_on_drop(handle.ask(Request::Init, answered!(Initialized))).await?;
+        let is_new =
+            self.withdrawn_on_drop(handle.ask(Request::Init, answered!(Initialized))).await?;
         if is_new {
             self.wait_for_new_cluster(end).await?;
         }
         Ok(is_new)
     }
 
-    /// Starts a new cluster with the keys of a backup, and waits until it serves and has its voters.
+    /// Starts a new cluster with the keys of a backup, and waits until it serves and has its
+    /// voters.
     pub async fn init_from(&self, backup: Backup) -> Result<Recovery, Error> {
         let handle = self.with_default_timeout(INIT_TIMEOUT);
         let (end, date) = (handle.deadline(), since_1970());
@@ -45,7 +50,8 @@ impl Handle {
         self.wait_for_voters(end).await.map(|()| recovery)
     }
 
-    /// At first only this replica has the keys. Until the others vote, the loss of its volume would lose acknowledged writes.
+    /// At first only this replica has the keys. Until the others vote, the loss of its volume would
+    /// lose acknowledged writes.
     async fn wait_for_voters(&self, end: Instant) -> Result<(), Error> {
         loop {
             let why = match self.status().await {
@@ -55,12 +61,17 @@ impl Handle {
                         self.sleep(VOTERS_POLL_INTERVAL).await;
                         continue;
                     }
-                    Some((voters, wanted)) => format!("only {voters} of {wanted} voters have the keys"),
+                    Some((voters, wanted)) => {
+                        format!("only {voters} of {wanted} voters have the keys")
+                    }
                 },
-                Err(error) => format!("this node cannot tell how many voters have the keys ({error})"),
+                Err(error) => {
+                    format!("this node cannot tell how many voters have the keys ({error})")
+                }
             };
             let why = format!(
-                "the cluster has started from the backup, but {why}: keep this volume, and wait until `health` says `healthy`"
+                "the cluster has started from the backup, but {why}: keep this volume, and wait \
+                 until `health` says `healthy`"
             );
             return Err(Error::Unknown(Doubt::Deadline { why }));
         }

@@ -1,10 +1,12 @@
-//! Watches of the keys in the queues of locks: a process watches its own key, and the key that it waits for.
+//! Watches of the keys in the queues of locks: a process watches its own key, and the key that it
+//! waits for.
 //!
-//! 1. A watch ends with the first change of its key. No thread or task waits for that: the driver handles each answer, and sends
-//!    the next request.
-//! 2. All callers that watch a key share one request. So callers that give up leave one request at most, which ends with the key.
-//! 3. A node takes a limited number of requests from a client, which needs some to renew its leases. So the keys beyond
-//!    [`MAX_SEPARATE`] share one request for the queues of all locks.
+//! 1. A watch ends with the first change of its key. No thread or task waits for that: the driver
+//!    handles each answer, and sends the next request.
+//! 2. All callers that watch a key share one request. So callers that give up leave one request at
+//!    most, which ends with the key.
+//! 3. A node takes a limited number of requests from a client, which needs some to renew its
+//!    leases. So the keys beyond [`MAX_SEPARATE`] share one request for the queues of all locks.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
@@ -111,7 +113,8 @@ enum KeyChange {
     Unknown(Error),
 }
 
-/// The consequences of an answer. They are carried out after the mutex is released, since a request can be refused at once.
+/// The consequences of an answer. They are carried out after the mutex is released, since a request
+/// can be refused at once.
 #[derive(Default)]
 struct Actions {
     ended: Vec<(Bytes, Entry, KeyChange)>,
@@ -119,8 +122,14 @@ struct Actions {
 }
 
 impl Handle {
-    /// Watches a key that still had its revision at `seen`. The lease with the number `lease` is ended when the key changes.
-    pub(super) fn watch_key(&self, version: Version, seen: Position, lease: Option<u64>) -> Arc<KeyWatch> {
+    /// Watches a key that still had its revision at `seen`. The lease with the number `lease` is
+    /// ended when the key changes.
+    pub(super) fn watch_key(
+        &self,
+        version: Version,
+        seen: Position,
+        lease: Option<u64>,
+    ) -> Arc<KeyWatch> {
         let mut actions = Actions::default();
         let watch = lock(&self.shared.key_watches.0).add(version, seen, lease, &mut actions);
         actions.perform(&self.shared);
@@ -168,7 +177,8 @@ impl State {
         }
     }
 
-    /// Ends the watches of a scope whose keys have changed, and drops the watches that have no caller any more.
+    /// Ends the watches of a scope whose keys have changed, and drops the watches that have no
+    /// caller any more.
     fn end_if(
         &mut self,
         scope: &Scope,
@@ -195,7 +205,8 @@ impl State {
         }
         for Update { key, value, revision, .. } in updates {
             let change = if value.is_some() { KeyChange::Overwritten } else { KeyChange::Deleted };
-            let earlier = self.keys_of(scope).extract_if((key.clone(), 0)..(key, revision), |_, _| true);
+            let earlier =
+                self.keys_of(scope).extract_if((key.clone(), 0)..(key, revision), |_, _| true);
             actions.ended.extend(earlier.map(|((key, _), entry)| (key, entry, change.clone())));
         }
     }
@@ -208,7 +219,12 @@ impl State {
         });
     }
 
-    fn apply_answer(&mut self, scope: Scope, answer: Result<Watched, Error>, actions: &mut Actions) {
+    fn apply_answer(
+        &mut self,
+        scope: Scope,
+        answer: Result<Watched, Error>,
+        actions: &mut Actions,
+    ) {
         let next = match answer {
             Ok(Watched::Updates { updates, position }) => {
                 self.apply_updates(&scope, updates, actions);
@@ -220,7 +236,9 @@ impl State {
             }
             Err(error) if error.is_retryable() => NextRequest::ReadLater,
             Err(_) if matches!(scope, Scope::Shared) => return self.stop_sharing(actions),
-            Err(error) => return self.end_if(&scope, actions, |_| Some(KeyChange::Unknown(error.clone()))),
+            Err(error) => {
+                return self.end_if(&scope, actions, |_| Some(KeyChange::Unknown(error.clone())));
+            }
         };
         let is_needed = match (&scope, &next) {
             (Scope::Separate(version), _) => self.separate.contains_key(version),
@@ -254,7 +272,8 @@ impl State {
 impl Actions {
     fn perform(self, shared: &Arc<NodeShared>) {
         for (key, Entry { watch, lease }, change) in self.ended {
-            let end = if let KeyChange::Unknown(error) = &change { Err(error.clone()) } else { Ok(()) };
+            let end =
+                if let KeyChange::Unknown(error) = &change { Err(error.clone()) } else { Ok(()) };
             watch.end.get_or_init(|| end);
             watch.ended.notify(usize::MAX);
             let Some(number) = lease else { continue };
@@ -298,7 +317,9 @@ fn send(shared: &Arc<NodeShared>, scope: Scope, step: &NextRequest) {
     let reply = Promise::with_callback(move |answer| handle_answer(&weak, scope, answer));
     match step {
         NextRequest::Watch(_) | NextRequest::Read => shared.inbox.ask(request, budget, reply),
-        NextRequest::ReadLater => shared.inbox.postpone(InboxMessage::Request { request, budget, reply }),
+        NextRequest::ReadLater => {
+            shared.inbox.postpone(InboxMessage::Request { request, budget, reply })
+        }
     }
 }
 

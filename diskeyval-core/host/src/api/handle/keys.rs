@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::internal::{BatchResultExt, OpExt};
 use diskeyval_proto::{
-    Batch, BatchResult, Command, Doubt, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult, Outcome,
-    Read, Refusal, Request, Versioned,
+    Batch, BatchResult, Command, Doubt, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult,
+    Outcome, Read, Refusal, Request, Versioned,
 };
 
 use super::{Handle, Pending, answered};
@@ -29,7 +29,10 @@ impl Handle {
             return self.set_with(key, value, expiry);
         }
         let command = Command::set(key, value);
-        self.ask(Request::Write(command), answered!(Written, |result: Result<_, _>| result.map(Commit::from)))
+        self.ask(
+            Request::Write(command),
+            answered!(Written, |result: Result<_, _>| result.map(Commit::from)),
+        )
     }
 
     /// Removes a key.
@@ -53,7 +56,10 @@ impl Handle {
             None | Some(Expiry::Keep) => Op::add(key, by).into(),
             Some(expiry) => [Op::add(key.clone(), by), Op::expire(key, expiry)].into(),
         };
-        self.ask(Request::Batch(batch), answered!(Batched, |result| with_lease(result).map(Added::from)))
+        self.ask(
+            Request::Batch(batch),
+            answered!(Batched, |result| with_lease(result).map(Added::from)),
+        )
     }
 
     /// Adds a number to a counter. If that creates the counter, it expires after `ttl`.
@@ -99,7 +105,10 @@ impl Handle {
     /// Deletes a key if it is as expected.
     pub fn compare_and_delete(&self, key: impl IntoBytes, expect: Expect) -> Pending<Swap> {
         let batch = Op::delete(key).only_if(expect).into();
-        self.ask(Request::Batch(batch), answered!(Batched, |result: Batched| result.map(Swap::from)))
+        self.ask(
+            Request::Batch(batch),
+            answered!(Batched, |result: Batched| result.map(Swap::from)),
+        )
     }
 
     /// Sets the value of a key if the key is as expected. The key keeps its expiry.
@@ -116,9 +125,11 @@ impl Handle {
         let end = self.deadline();
         match self.batch(set).await {
             // Before all members are upgraded to batches, no key expires.
-            Err(Error::Refused(Refusal::NotYet { .. })) if self.expiry.is_none() => {
-                self.until(end).submit(Command::compare_and_set(key, expect, value)).await.map(Swap::from)
-            }
+            Err(Error::Refused(Refusal::NotYet { .. })) if self.expiry.is_none() => self
+                .until(end)
+                .submit(Command::compare_and_set(key, expect, value))
+                .await
+                .map(Swap::from),
             result => with_lease(result).map(Swap::from),
         }
     }
@@ -151,7 +162,8 @@ impl Handle {
     ) -> Result<Option<Versioned>, Error> {
         let (key, expiry) = (key.into_bytes(), expiry.into());
         let end = self.deadline();
-        let result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
+        let result =
+            self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
         if !key_found(Ok(result.clone()))? {
             return Ok(None);
         }
@@ -188,7 +200,10 @@ impl Handle {
 
     /// Returns whether a key exists.
     pub fn exists(&self, key: impl IntoBytes) -> Pending<bool> {
-        self.ask(linearizable(key), answered!(Read, |read: Found| read.map(|found| found.is_some())))
+        self.ask(
+            linearizable(key),
+            answered!(Read, |read: Found| read.map(|found| found.is_some())),
+        )
     }
 }
 
@@ -207,7 +222,8 @@ pub(in crate::api) fn after_effect(error: Error) -> Error {
 /// Says why a local read of a node has needed a quorum.
 pub(super) fn explain_loading<T>(result: Result<T, Error>) -> Result<T, Error> {
     result.map_err(|mut error| {
-        if let Error::Refused(Refusal::NoQuorum { why } | Refusal::NotAdmitted { why }) = &mut error {
+        if let Error::Refused(Refusal::NoQuorum { why } | Refusal::NotAdmitted { why }) = &mut error
+        {
             why.insert_str(
                 0,
                 "the keys of this node are incomplete until it has had a leader, or is recovered; ",
@@ -220,7 +236,9 @@ pub(super) fn explain_loading<T>(result: Result<T, Error>) -> Result<T, Error> {
 /// Turns the result into a refusal if a lease could not take a key.
 pub(super) fn with_lease(result: Batched) -> Batched {
     match result? {
-        result if result.results.contains(&OpResult::NoSuchLease) => Err(Refusal::LeaseEnded.into()),
+        result if result.results.contains(&OpResult::NoSuchLease) => {
+            Err(Refusal::LeaseEnded.into())
+        }
         result if result.results.contains(&OpResult::LeaseFull) => Err(Refusal::LeaseFull.into()),
         result => Ok(result),
     }

@@ -11,10 +11,12 @@ use super::key_watches::KeyWatch;
 use super::{Handle, KeepAlive, Pending, Transaction, answered};
 use crate::api::lock_queue::{LockPlace, queue_prefix};
 
-/// A lease: keys that are set with it ([`Store::set_with`](crate::store::Store::set_with)) are deleted when it ends.
+/// A lease: keys that are set with it ([`Store::set_with`](crate::store::Store::set_with)) are
+/// deleted when it ends.
 ///
-/// The node renews it at least every third of its time to live. It ends when it is dropped or [revoked](Lease::revoke), when the node
-/// stops, or when the node could not reach the cluster in time: then it [is lost](Lease::is_lost), and stays lost.
+/// The node renews it at least every third of its time to live. It ends when it is dropped or
+/// [revoked](Lease::revoke), when the node stops, or when the node could not reach the cluster in
+/// time: then it [is lost](Lease::is_lost), and stays lost.
 ///
 /// Dropping a lease in an outage is fine: it ends as soon as there is contact again.
 ///
@@ -45,7 +47,8 @@ pub(super) struct Entered {
     pub(super) place: LockPlace,
     /// The revision of its key.
     pub(super) revision: u64,
-    /// The node has found no other key in the queue. Otherwise the process has to search for a predecessor.
+    /// The node has found no other key in the queue. Otherwise the process has to search for a
+    /// predecessor.
     pub(super) is_alone: bool,
 }
 
@@ -88,7 +91,8 @@ impl Handle {
         Ok(Guard { handle: self.clone(), number: self.shared.inbox.next_lease(), has_ended: false })
     }
 
-    /// Enters the queue of a lock with a new lease. Returns `None` if the queue had to be empty and was not.
+    /// Enters the queue of a lock with a new lease. Returns `None` if the queue had to be empty and
+    /// was not.
     pub(super) async fn enter_queue(
         &self,
         name: &[u8],
@@ -104,8 +108,11 @@ impl Handle {
         match written.results[..] {
             [OpResult::Mismatch { .. }, ..] => return Ok(None),
             [.., OpResult::Set] => {}
-            _ if written.results.contains(&OpResult::LeaseFull) => return Err(Refusal::LeaseFull.into()),
-            // The write has only granted the lease, as that of a client does if the lease outlives its session.
+            _ if written.results.contains(&OpResult::LeaseFull) => {
+                return Err(Refusal::LeaseFull.into());
+            }
+            // The write has only granted the lease, as that of a client does if the lease outlives
+            // its session.
             _ => written = self.until(end).batch(place.enter(self.id(), only_if_free)).await?,
         }
         let has_entered = LockPlace::has_entered(&written.results)?;
@@ -147,8 +154,10 @@ impl Lease {
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     ///
-    /// That is a promise: after this call, [`end`](crate::store::Store::end) and [`end_on_signals`](crate::store::Store::end_on_signals) treat the lease as a lock. It
-    /// is lost then, but its keys stay until the program drops it. [`is_lost`](Lease::is_lost) promises nothing.
+    /// That is a promise: after this call, [`end`](crate::store::Store::end) and
+    /// [`end_on_signals`](crate::store::Store::end_on_signals) treat the lease as a lock. It is
+    /// lost then, but its keys stay until the program drops it. [`is_lost`](Lease::is_lost)
+    /// promises nothing.
     pub fn remaining(&self) -> Duration {
         if self.key.is_none() {
             self.guard.handle.shared.held_leases.promise(self.guard.number);
@@ -164,15 +173,23 @@ impl Lease {
         self.guard.handle.shared.published.read(|state| state.lease_left(self.guard.number))
     }
 
-    /// Returns `true` if the lease may have ended. Then its keys may be gone, and other processes may have them. Does not wait.
+    /// Returns `true` if the lease may have ended. Then its keys may be gone, and other processes
+    /// may have them. Does not wait.
     pub fn is_lost(&self) -> bool {
         self.time_left().is_zero()
     }
 
-    /// Returns `true` if the lease has ended or its key is gone. A lease that is lost only by a shutdown still excludes others.
+    /// Returns `true` if the lease has ended or its key is gone. A lease that is lost only by a
+    /// shutdown still excludes others.
     pub(crate) fn is_void(&self) -> bool {
         self.key.as_ref().is_some_and(|key| key.watch.is_changed())
-            || self.guard.handle.shared.published.read(|state| state.lease_left(self.guard.number)).is_zero()
+            || self
+                .guard
+                .handle
+                .shared
+                .published
+                .read(|state| state.lease_left(self.guard.number))
+                .is_zero()
     }
 
     /// Waits until the lease is lost, for `span` at most. Returns whether it is.
@@ -190,7 +207,8 @@ impl Lease {
             if remaining.is_zero() || left.is_zero() {
                 return remaining.is_zero();
             }
-            // The node reports only that a lease has ended, not that its time passes without a renewal.
+            // The node reports only that a lease has ended, not that its time passes without a
+            // renewal.
             handle.within(left.min(remaining), lost).await;
         }
     }
@@ -206,15 +224,18 @@ impl Lease {
     /// Ends the lease, and returns when its keys are deleted.
     ///
     /// # Errors
-    /// - [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded): the lease was lost before, and its keys were deleted then.
-    /// - As [`Store::set`](crate::store::Store::set). The lease then ends as soon as there is contact again.
+    /// - [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded): the lease was lost before,
+    ///   and its keys were deleted then.
+    /// - As [`Store::set`](crate::store::Store::set). The lease then ends as soon as there is
+    ///   contact again.
     ///
     /// # Cancellation
     /// The lease also ends if the future is dropped.
     pub async fn revoke(mut self) -> Result<(), Error> {
         let Guard { handle, number, .. } = &self.guard;
         if let Some(QueueKey { key, revision, .. }) = &self.key {
-            // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
+            // The watch may not have reported a deletion yet, and cannot tell one from the deletion
+            // by this call.
             let released =
                 handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded));
             handle.shared.forget_lease(*number);
@@ -222,12 +243,14 @@ impl Lease {
         } else {
             handle.end_lease(*number).await?;
         }
-        // After an error, the request may not have reached the node, which would go on renewing the lease.
+        // After an error, the request may not have reached the node, which would go on renewing the
+        // lease.
         self.guard.has_ended = true;
         Ok(())
     }
 
-    /// Marks the lease as lost as soon as this key is deleted or overwritten. The key has just been set with the lease.
+    /// Marks the lease as lost as soon as this key is deleted or overwritten. The key has just been
+    /// set with the lease.
     pub(super) fn depend_on(&mut self, key: &Bytes, revision: u64) -> Arc<KeyWatch> {
         let Guard { handle, number, .. } = &self.guard;
         if is(Mutant::DeletedLockIsKept) {
@@ -255,11 +278,13 @@ impl From<&Lease> for Expiry {
     }
 }
 
-/// A lock that this process holds ([`Store::lock`](crate::store::Store::lock)). It is released when it is dropped.
+/// A lock that this process holds ([`Store::lock`](crate::store::Store::lock)). It is released when
+/// it is dropped.
 ///
-/// **A process can lose its lock**, for example because it slept for longer than the time to live, or because somebody has
-/// deleted or overwritten its key below `lock/`. Its lease is lost with it. Pass the
-/// [`token`](Lock::token) along with everything that the lock protects, and refuse lower tokens there.
+/// **A process can lose its lock**, for example because it slept for longer than the time to live,
+/// or because somebody has deleted or overwritten its key below `lock/`. Its lease is lost with it.
+/// Pass the [`token`](Lock::token) along with everything that the lock protects, and refuse lower
+/// tokens there.
 #[doc(alias = "Mutex")]
 #[must_use = "the lock is released when it is dropped"]
 #[derive(Debug)]
@@ -292,9 +317,11 @@ impl Lock {
         self.token
     }
 
-    /// Returns the operation that lets a batch apply only while this process holds the lock. Put it first.
+    /// Returns the operation that lets a batch apply only while this process holds the lock. Put it
+    /// first.
     ///
-    /// The cluster checks it with the write, so a former holder cannot change the store, however long it was paused.
+    /// The cluster checks it with the write, so a former holder cannot change the store, however
+    /// long it was paused.
     ///
     /// ```no_run
     /// # use diskeyval_smol::{Error, Lock, Node, Op};
@@ -314,12 +341,14 @@ impl Lock {
     /// Lets a transaction commit only while this process holds the lock.
     ///
     /// # Errors
-    /// [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded) if the lock is lost, or as [`Transaction::get`]. Pass it on with `?`.
+    /// [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded) if the lock is lost, or as
+    /// [`Transaction::get`]. Pass it on with `?`.
     pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
         Fence::from(self).check_in(transaction)
     }
 
-    /// Returns the lease of the lock. Keys that are set with it are deleted when the lock is released or lost.
+    /// Returns the lease of the lock. Keys that are set with it are deleted when the lock is
+    /// released or lost.
     pub fn lease(&self) -> &Lease {
         &self.lease
     }
@@ -358,8 +387,8 @@ impl Lock {
     /// Releases the lock, and returns when the next process can have it.
     ///
     /// # Errors
-    /// As [`Lease::revoke`]. After [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded), another process may have held the lock
-    /// while this one relied on it.
+    /// As [`Lease::revoke`]. After [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded),
+    /// another process may have held the lock while this one relied on it.
     ///
     /// # Cancellation
     /// As [`Lease::revoke`].
@@ -368,7 +397,8 @@ impl Lock {
     }
 }
 
-/// The condition that a lock is held. The holder's key is the first in the queue for as long as it has its revision.
+/// The condition that a lock is held. The holder's key is the first in the queue for as long as it
+/// has its revision.
 #[derive(Debug)]
 pub struct Fence {
     key: Bytes,
@@ -377,7 +407,8 @@ pub struct Fence {
 
 impl From<&Lock> for Fence {
     fn from(lock: &Lock) -> Fence {
-        let QueueKey { key, revision, .. } = lock.lease.key.as_ref().expect("a lock has entered its queue");
+        let QueueKey { key, revision, .. } =
+            lock.lease.key.as_ref().expect("a lock has entered its queue");
         Fence { key: key.clone(), revision: *revision }
     }
 }

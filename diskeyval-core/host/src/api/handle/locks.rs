@@ -17,13 +17,15 @@ use super::leases::Entered;
 use super::predecessor::Search;
 use super::{Handle, KeepAlive, Lease, Lock};
 
-/// The interval at which to check whether the caller of a command has disconnected. The check needs no request.
+/// The interval at which to check whether the caller of a command has disconnected. The check needs
+/// no request.
 pub(crate) const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A function that returns whether the caller of a command still waits for the answer.
 pub type Awaited<'a> = &'a (dyn Fn() -> bool + Sync);
 
-/// How often a process that has lost its lease queues again. Reaching this limit means that the time to live is too short.
+/// How often a process that has lost its lease queues again. Reaching this limit means that the
+/// time to live is too short.
 const MAX_REQUEUES: u32 = 100;
 
 /// The pause before a candidate tries again.
@@ -44,7 +46,8 @@ impl WaitLimit<'_> {
 }
 
 impl Handle {
-    /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the order of the calls.
+    /// Takes a lock that one process of the cluster can hold at a time. Waits its turn, in the
+    /// order of the calls.
     pub async fn lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Lock, Error> {
         let name = name.into_bytes();
         loop {
@@ -54,7 +57,8 @@ impl Handle {
         }
     }
 
-    /// Takes a lock, but returns after `timeout` at the latest. Without any time, this is [`try_lock`](Handle::try_lock).
+    /// Takes a lock, but returns after `timeout` at the latest. Without any time, this is
+    /// [`try_lock`](Handle::try_lock).
     pub async fn lock_timeout(
         &self,
         name: impl IntoBytes,
@@ -76,7 +80,11 @@ impl Handle {
     }
 
     /// Takes a lock if no process holds it or waits for it.
-    pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
+    pub async fn try_lock(
+        &self,
+        name: impl IntoBytes,
+        ttl: Duration,
+    ) -> Result<Option<Lock>, Error> {
         let Some(Entered { mut lease, place, revision, .. }) =
             self.enter_queue(&name.into_bytes(), ttl, true).await?
         else {
@@ -91,9 +99,11 @@ impl Handle {
         Lock::new(lease, revision).map(Some)
     }
 
-    /// Waits for a lock until `end`. If the caller has left by its turn, the lock passes to the next process.
+    /// Waits for a lock until `end`. If the caller has left by its turn, the lock passes to the
+    /// next process.
     ///
-    /// A process that was cut off or paused for longer than `ttl` has lost its place, and queues again.
+    /// A process that was cut off or paused for longer than `ttl` has lost its place, and queues
+    /// again.
     pub async fn wait_for_lock(
         &self,
         name: &[u8],
@@ -104,13 +114,20 @@ impl Handle {
         self.enqueue(name, ttl, WaitLimit { end, is_caller_waiting: Some(is_caller_waiting) }).await
     }
 
-    async fn enqueue(&self, name: &[u8], ttl: Duration, limit: WaitLimit<'_>) -> Result<Option<Lock>, Error> {
+    async fn enqueue(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        limit: WaitLimit<'_>,
+    ) -> Result<Option<Lock>, Error> {
         for _ in 0..MAX_REQUEUES {
             let Some(mut entered) = self.enter_queue(name, ttl, false).await? else {
                 continue;
             };
             match self.wait_in_queue(&mut entered, limit).await {
-                Ok(holds) => return holds.then(|| Lock::new(entered.lease, entered.revision)).transpose(),
+                Ok(holds) => {
+                    return holds.then(|| Lock::new(entered.lease, entered.revision)).transpose();
+                }
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
             }
@@ -119,7 +136,11 @@ impl Handle {
     }
 
     /// Waits until no key is before the own one. Returns `false` if the caller waits no longer.
-    async fn wait_in_queue(&self, entered: &mut Entered, limit: WaitLimit<'_>) -> Result<bool, Error> {
+    async fn wait_in_queue(
+        &self,
+        entered: &mut Entered,
+        limit: WaitLimit<'_>,
+    ) -> Result<bool, Error> {
         let Entered { ref mut lease, ref place, revision, is_alone } = *entered;
         let own = lease.depend_on(place.key(), revision);
         if is_alone {
@@ -133,7 +154,8 @@ impl Handle {
                 return Err(Refusal::LeaseEnded.into());
             }
             let Some(predecessor) = predecessor else { return take_turn(lease, limit) };
-            let before = self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
+            let before =
+                self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
             if !self.wait_for_change(lease, [&before, &own], limit).await? {
                 return Ok(false);
             }
@@ -208,7 +230,8 @@ impl Handle {
     }
 }
 
-/// Ends the wait of a process that has no predecessor. Returns `false` if the caller waits no longer.
+/// Ends the wait of a process that has no predecessor. Returns `false` if the caller waits no
+/// longer.
 fn take_turn(lease: &Lease, limit: WaitLimit<'_>) -> Result<bool, Error> {
     // A node that was cut off does not know that others have the lock.
     let is_lost = lease.is_lost();
@@ -221,9 +244,12 @@ fn take_turn(lease: &Lease, limit: WaitLimit<'_>) -> Result<bool, Error> {
 
 type Elected = Option<Result<Lock, Error>>;
 
-/// The elections in which this process takes part ([`Store::campaign`](crate::store::Store::campaign)). As a stream, it returns what [`next`](Campaign::next) does.
+/// The elections in which this process takes part
+/// ([`Store::campaign`](crate::store::Store::campaign)). As a stream, it returns what
+/// [`next`](Campaign::next) does.
 ///
-/// From its first poll until it is elected, the process has a place in the queue. Keep polling it, or drop it: others wait behind it.
+/// From its first poll until it is elected, the process has a place in the queue. Keep polling it,
+/// or drop it: others wait behind it.
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {
     handle: Handle,
@@ -241,16 +267,17 @@ impl Campaign {
         Campaign { keeps, ..self }
     }
 
-    /// Waits until this process is elected. Returns the lock that makes it the leader, until that is lost or dropped, or `None` if
-    /// the node has stopped.
+    /// Waits until this process is elected. Returns the lock that makes it the leader, until that
+    /// is lost or dropped, or `None` if the node has stopped.
     ///
-    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
-    /// [`Refusal::OutOfMemory`](diskeyval_proto::Refusal::OutOfMemory) if even the reserve for locks stays full. If the node has halted, it returns
+    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It
+    /// returns other errors, and [`Refusal::OutOfMemory`](diskeyval_proto::Refusal::OutOfMemory) if
+    /// even the reserve for locks stays full. If the node has halted, it returns
     /// [`Refusal::Halted`](diskeyval_proto::Refusal::Halted) once, and then ends.
     ///
     /// # Cancellation
-    /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a loop. Dropping the campaign gives
-    /// it up.
+    /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a
+    /// loop. Dropping the campaign gives it up.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
         poll_fn(|context| self.poll_next(context)).await
     }
@@ -281,7 +308,10 @@ impl Stream for Campaign {
 
 impl fmt::Debug for Campaign {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Campaign").field("name", &self.name).field("ttl", &self.ttl).finish_non_exhaustive()
+        f.debug_struct("Campaign")
+            .field("name", &self.name)
+            .field("ttl", &self.ttl)
+            .finish_non_exhaustive()
     }
 }
 

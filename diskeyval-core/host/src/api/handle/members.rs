@@ -4,29 +4,33 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::{
-    Answer, Error, MemberChange, MemberRole, MemberStatus, Metrics, NodeId, Read, Recovery, Refusal, Request,
-    Status, StorageFault,
+    Answer, Error, MemberChange, MemberRole, MemberStatus, Metrics, NodeId, Read, Recovery,
+    Refusal, Request, Status, StorageFault,
 };
 
 use super::{Handle, Pending, answered};
 use crate::driver::node_state::NodeState;
 use crate::log;
 
-/// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
+/// The time limit for a change of the members or the leader, or a recovery: a node may have to
+/// receive or write a large state.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The time limit for a snapshot: a snapshot in progress has to end first, and the disk serves the log as well.
+/// The time limit for a snapshot: a snapshot in progress has to end first, and the disk serves the
+/// log as well.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// How often a node that ends is asked whether it still runs, and its time to answer.
 const END_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
-const NOT_SETTLED: &str = "this replica has not reached all voters yet, so a rollout must wait: a voter that is gone is replaced \
-    after `replaceAfterMs`, and `status` names it";
+const NOT_SETTLED: &str = "this replica has not reached all voters yet, so a rollout must wait: a \
+                           voter that is gone is replaced after `replaceAfterMs`, and `status` \
+                           names it";
 
 /// # State
 impl Handle {
-    /// Returns the state of this node, and what it knows about its peers. A client gets that of its node.
+    /// Returns the state of this node, and what it knows about its peers. A client gets that of its
+    /// node.
     pub fn status(&self) -> Pending<Status> {
         self.ask(Request::Status, |answer| match answer {
             Answer::Status(status) => Some(Ok(*status)),
@@ -48,8 +52,8 @@ impl Handle {
         self.shared.published.read(|state| state.leader.clone())
     }
 
-    /// Returns whether the node is an admitted member and knows of no membership change in progress, or whether a node serves the
-    /// client. Does not wait.
+    /// Returns whether the node is an admitted member and knows of no membership change in
+    /// progress, or whether a node serves the client. Does not wait.
     pub fn ready(&self) -> bool {
         self.shared.published.read(|state| state.is_member)
     }
@@ -75,20 +79,25 @@ impl Handle {
         }
     }
 
-    /// Waits until a linearizable read is answered. With discovery, the node must also have been a voter, or linked to all voters.
+    /// Waits until a linearizable read is answered. With discovery, the node must also have been a
+    /// voter, or linked to all voters.
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
         let handle = self.unmeasured().with_timeout(timeout);
         let end = handle.deadline();
         if self.is_client() {
             // This read needs a quorum, but no permission.
-            handle.ask(Request::LookUp(Vec::new(), Vec::new(), Read::Lease), answered!(LookedUp)).await?;
+            handle
+                .ask(Request::LookUp(Vec::new(), Vec::new(), Read::Lease), answered!(LookedUp))
+                .await?;
         } else {
             // Any key serves; the value is not needed.
             handle.get_with(Bytes::new(), Read::Lease).await?;
         }
-        let settled =
-            self.within(end.since(self.now()), self.shared.published.wait(NodeState::settled_or_end));
-        settled.await.unwrap_or_else(|| Err(Refusal::NotAdmitted { why: NOT_SETTLED.into() }.into()))
+        let settled = self
+            .within(end.since(self.now()), self.shared.published.wait(NodeState::settled_or_end));
+        settled
+            .await
+            .unwrap_or_else(|| Err(Refusal::NotAdmitted { why: NOT_SETTLED.into() }.into()))
     }
 
     /// Waits until everything is closed.
@@ -99,14 +108,16 @@ impl Handle {
         }
     }
 
-    /// Waits until everything is closed. Returns `false` instead if the thread of the node is blocked.
+    /// Waits until everything is closed. Returns `false` instead if the thread of the node is
+    /// blocked.
     pub async fn wait_end_unless_blocked(&self) -> bool {
         self.wait_end_or_refusal().await.is_ok()
     }
 
     pub(crate) async fn wait_end_or_refusal(&self) -> Result<(), Refusal> {
         while self.within(END_PROBE_TIMEOUT, self.wait_end()).await.is_none() {
-            let probe = self.with_timeout(END_PROBE_TIMEOUT).ask_driver(Request::View, |_| Some(Ok(())));
+            let probe =
+                self.with_timeout(END_PROBE_TIMEOUT).ask_driver(Request::View, |_| Some(Ok(())));
             if let Err(Error::Refused(why @ Refusal::Blocked { .. })) = probe.await {
                 return Err(why);
             }
@@ -142,8 +153,10 @@ impl Handle {
 
     /// Forces a new cluster from this node.
     pub async fn recover_accepting_data_loss(&self) -> Result<Recovery, Error> {
-        let recovery =
-            self.with_default_timeout(CHANGE_TIMEOUT).ask(Request::Recover, answered!(Recovered)).await?;
+        let recovery = self
+            .with_default_timeout(CHANGE_TIMEOUT)
+            .ask(Request::Recover, answered!(Recovered))
+            .await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
         log::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
         Ok(recovery)

@@ -1,9 +1,9 @@
 //! A local copy of the keys with a prefix.
 //!
-//! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends the next
-//!    request. An answer has whole revisions, and readers see all of it or nothing.
-//! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of the
-//!    program.
+//! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends
+//!    the next request. An answer has whole revisions, and readers see all of it or nothing.
+//! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of
+//!    the program.
 
 mod freshness;
 mod view;
@@ -34,16 +34,17 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(1);
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A local copy of the keys with a prefix, which follows the store by itself
-/// ([`Typed::mirror`](crate::store::Typed::mirror), [`Store::mirror`](crate::store::Store::mirror)). This is
-/// the way to read configuration and flags.
+/// ([`Typed::mirror`](crate::store::Typed::mirror),
+/// [`Store::mirror`](crate::store::Store::mirror)). This is the way to read configuration and
+/// flags.
 ///
-/// The copy is always of one revision: it never has a part of a batch. Any thread can read it without
-/// waiting, also during an outage; [`age`](Mirror::age) says how stale it can be. A write of this process may
-/// not be in it yet when the write returns.
+/// The copy is always of one revision: it never has a part of a batch. Any thread can read it
+/// without waiting, also during an outage; [`age`](Mirror::age) says how stale it can be. A write
+/// of this process may not be in it yet when the write returns.
 ///
 /// Clones share the copy. A mirror keeps its client running, but not its node. After a
-/// [gap](crate::WatchEvent::Gap), the node or client copies all its keys again, and does nothing else
-/// meanwhile: mirror thousands of keys, not millions.
+/// [gap](crate::WatchEvent::Gap), the node or client copies all its keys again, and does nothing
+/// else meanwhile: mirror thousands of keys, not millions.
 #[doc(alias = "cache")]
 pub struct Mirror<T = Bytes> {
     shared: Arc<Shared<T>>,
@@ -151,7 +152,8 @@ impl<T: Send + Sync + 'static> Shared<T> {
     /// Builds the next view without holding the mutex, so that readers never wait for that.
     fn apply(&self, mut watched: Watched) {
         let mut next = lock(&self.state).view.clone();
-        let is_changed = !matches!(&watched, Watched::Updates { updates, .. } if updates.is_empty());
+        let is_changed =
+            !matches!(&watched, Watched::Updates { updates, .. } if updates.is_empty());
         if let Watched::Gap { view } = &watched
             && is(Mutant::MirrorIgnoresGap)
         {
@@ -177,8 +179,8 @@ impl<T> Mirror<T> {
         Mirror { keeps, ..self }
     }
 
-    /// Returns the value of a key, with its prefix, or `None` if there is no such key. Does not wait. To read
-    /// several keys of one revision, use [`view`](Mirror::view).
+    /// Returns the value of a key, with its prefix, or `None` if there is no such key. Does not
+    /// wait. To read several keys of one revision, use [`view`](Mirror::view).
     ///
     /// # Errors
     /// [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value is not a `T`.
@@ -195,27 +197,27 @@ impl<T> Mirror<T> {
         lock(&self.shared.state).view.clone()
     }
 
-    /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not
-    /// wait.
+    /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago.
+    /// Does not wait.
     ///
-    /// Updates arrive at once, but the mirror makes sure of that only about once a second. So the age is up
-    /// to 3 s in a healthy cluster. It grows while there is no contact with a majority, and after the node
-    /// has stopped.
+    /// Updates arrive at once, but the mirror makes sure of that only about once a second. So the
+    /// age is up to 3 s in a healthy cluster. It grows while there is no contact with a majority,
+    /// and after the node has stopped.
     #[doc(alias = "fresh")]
     #[doc(alias = "staleness")]
     pub fn age(&self) -> Duration {
         let State { view, freshness, .. } = &mut *lock(&self.shared.state);
-        let as_of =
-            freshness.update(view.position(), lock(&self.shared.handle.shared.latest_revision).reading);
+        let as_of = freshness
+            .update(view.position(), lock(&self.shared.handle.shared.latest_revision).reading);
         self.shared.handle.now().since(as_of)
     }
 
-    /// Waits until the keys have changed since this clone has last returned them here, or since the mirror
-    /// was created. Returns the latest keys, so a slow reader skips revisions.
+    /// Waits until the keys have changed since this clone has last returned them here, or since the
+    /// mirror was created. Returns the latest keys, so a slow reader skips revisions.
     ///
     /// # Errors
-    /// The mirror follows the store no longer, for example because its node has stopped. An outage is no
-    /// error.
+    /// The mirror follows the store no longer, for example because its node has stopped. An outage
+    /// is no error.
     ///
     /// # Cancellation
     /// Dropping the future loses no change.

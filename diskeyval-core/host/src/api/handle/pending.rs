@@ -1,9 +1,10 @@
-//! The answer to a request that was sent: a channel for one value, from a [`Promise`] to a [`Pending`].
+//! The answer to a request that was sent: a channel for one value, from a [`Promise`] to a
+//! [`Pending`].
 //!
-//! 1. The caller always gets an answer: from the driver, from the watchdog if the driver is blocked, or from
-//!    the drop of the promise.
-//! 2. The engine learns of a write whose caller no longer waits, so that it cannot take effect after a later
-//!    write of that caller.
+//! 1. The caller always gets an answer: from the driver, from the watchdog if the driver is
+//!    blocked, or from the drop of the promise.
+//! 2. The engine learns of a write whose caller no longer waits, so that it cannot take effect
+//!    after a later write of that caller.
 
 #[cfg(feature = "inspect")]
 pub(super) mod simulated;
@@ -26,12 +27,12 @@ use crate::fork::ForkGuard;
 use crate::log;
 use crate::sync::lock;
 
-/// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can
-/// cause.
+/// Extracts the result of a request from an answer; `None` if the two do not match, which only a
+/// bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
-/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop that waits
-/// for a change by local reads would starve the driver, if both have the same thread.
+/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop
+/// that waits for a change by local reads would starve the driver, if both have the same thread.
 const YIELD_EVERY: u8 = 64;
 
 thread_local! {
@@ -41,8 +42,8 @@ thread_local! {
 
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
 ///
-/// Dropping this does not withdraw the request. A write then counts as unknown: the next acknowledged one
-/// settles it.
+/// Dropping this does not withdraw the request. A write then counts as unknown: the next
+/// acknowledged one settles it.
 #[must_use = "the request was sent; dropping this only means not to learn its result"]
 pub struct Pending<T> {
     receiver: Receiver,
@@ -149,8 +150,8 @@ impl<T> fmt::Debug for Pending<T> {
     }
 }
 
-/// The sending end of a [`Pending`]: it gives one answer. If it is dropped before that (with its driver), the
-/// answer is an error.
+/// The sending end of a [`Pending`]: it gives one answer. If it is dropped before that (with its
+/// driver), the answer is an error.
 pub struct Promise {
     slot: Option<Arc<Slot>>,
     /// Whether the request may have had an effect by now.
@@ -169,9 +170,11 @@ impl Promise {
         (Promise::of(Some(slot)), pending)
     }
 
-    /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The
-    /// function must not block.
-    pub(super) fn with_callback(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
+    /// Creates a promise that passes its answer to a function, on the thread that gives the answer.
+    /// The function must not block.
+    pub(super) fn with_callback(
+        function: impl FnOnce(Result<Answer, Error>) + Send + 'static,
+    ) -> Promise {
         let slot = Arc::new(Slot(Mutex::new(State::Callback(Box::new(function)))));
         Promise::of(Some(slot))
     }
@@ -216,8 +219,8 @@ impl Requester for Promise {
         let Some(slot) = &self.slot else { return false };
         match &mut *slot.lock() {
             State::Open { on_drop, .. } => *on_drop = Some(DropReport { ticket, to: to.clone() }),
-            // The caller is gone already: it has dropped its end, or the watchdog has answered before the
-            // engine got the request.
+            // The caller is gone already: it has dropped its end, or the watchdog has answered
+            // before the engine got the request.
             State::Dropped | State::Settled(_) | State::Taken => return true,
             State::Callback(_) => {}
         }
@@ -234,7 +237,9 @@ impl Drop for Promise {
 
 impl fmt::Debug for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Promise").field("may_have_effect", &self.may_have_effect).finish_non_exhaustive()
+        f.debug_struct("Promise")
+            .field("may_have_effect", &self.may_have_effect)
+            .finish_non_exhaustive()
     }
 }
 
@@ -258,8 +263,8 @@ impl WeakPromise {
         self.0.upgrade().is_some_and(|slot| matches!(*slot.lock(), State::Open { .. }))
     }
 
-    /// Answers with an error, unless there is an answer. A write then counts as dropped, so the next
-    /// acknowledged one settles it.
+    /// Answers with an error, unless there is an answer. A write then counts as dropped, so the
+    /// next acknowledged one settles it.
     pub(super) fn give_up(&self, error: Error) {
         let Some(slot) = self.0.upgrade() else { return };
         let mut state = slot.lock();
@@ -382,7 +387,9 @@ mod tests {
     use super::*;
 
     fn pair() -> (Promise, Pending<u64>) {
-        Promise::new(|answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None })
+        Promise::new(
+            |answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None },
+        )
     }
 
     fn polled<T>(future: impl Future<Output = T>) -> Poll<T> {

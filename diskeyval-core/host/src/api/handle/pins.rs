@@ -1,10 +1,11 @@
-//! The states that long answers of commands keep in memory, for as long as their callers take to read them.
+//! The states that long answers of commands keep in memory, for as long as their callers take to
+//! read them.
 //!
-//! The rule is that of the scans of remote clients, [`pins_too_much`]. Beyond it, the reader that has not read for longest loses its
-//! state. A time limit would end slow backups that do no harm.
+//! The rule is that of the scans of remote clients, [`pins_too_much`]. Beyond it, the reader that
+//! has not read for longest loses its state. A time limit would end slow backups that do no harm.
 //!
-//! The thread of a paused reader is blocked in a write, and the node's thread has no time to free a state. So another thread applies
-//! the rule, while there are several readers.
+//! The thread of a paused reader is blocked in a write, and the node's thread has no time to free a
+//! state. So another thread applies the rule, while there are several readers.
 
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
@@ -29,7 +30,8 @@ pub(super) struct Readers {
     pins: Vec<Weak<Pin<dyn Release>>>,
     /// A thread applies the rule.
     is_checked: bool,
-    /// What readers may keep beyond the quota. So a state of full size leaves room for short answers.
+    /// What readers may keep beyond the quota. So a state of full size leaves room for short
+    /// answers.
     buffer_bytes: usize,
 }
 
@@ -57,14 +59,16 @@ impl<T: Send> Release for Option<T> {
     }
 }
 
-/// A value that keeps a state of the node in memory, until it is dropped or the node needs the memory.
+/// A value that keeps a state of the node in memory, until it is dropped or the node needs the
+/// memory.
 pub(crate) struct Pinned<T> {
     pin: Arc<Pin<Option<T>>>,
     node: Handle,
 }
 
 impl<T> Pinned<T> {
-    /// Reads on. Returns `None` if the state is no longer kept. `read` must not wait for the caller.
+    /// Reads on. Returns `None` if the state is no longer kept. `read` must not wait for the
+    /// caller.
     pub(crate) fn read<R>(&self, read: impl FnOnce(&mut T) -> R) -> Option<R> {
         *lock(&self.pin.read_at) = self.node.now();
         lock(&self.pin.state).as_mut().map(read)
@@ -95,7 +99,12 @@ impl Pins {
         self.pin(state, 0, BACKUP_PRECEDENCE)
     }
 
-    fn pin<T: Send + 'static>(&self, state: T, history_bytes: usize, precedence: Duration) -> Pinned<T> {
+    fn pin<T: Send + 'static>(
+        &self,
+        state: T,
+        history_bytes: usize,
+        precedence: Duration,
+    ) -> Pinned<T> {
         let mut readers = lock(&self.0.shared.readers);
         let mut usage = self.enforce(&mut readers);
         usage.bytes += history_bytes;
@@ -133,7 +142,10 @@ impl Pins {
             present.new_buffer_bytes.map_or(readers.buffer_bytes, |bytes| bytes.get() as usize);
         let max_bytes = present.quota.max(present.bytes).saturating_add(buffer_bytes);
         let mut pins = Vec::from_iter(readers.pins.iter().filter_map(Weak::upgrade));
-        let state = |pin: &Arc<Pin<dyn Release>>| PinnedStates { oldest: pin.usage, bytes: pin.usage.bytes };
+        let state = |pin: &Arc<Pin<dyn Release>>| PinnedStates {
+            oldest: pin.usage,
+            bytes: pin.usage.bytes,
+        };
         while pins_too_much(&Vec::from_iter(pins.iter().map(state)), present, max_bytes)
             && let Some(idlest) =
                 (0..pins.len()).min_by_key(|at| *lock(&pins[*at].read_at) + pins[*at].precedence)

@@ -1,4 +1,5 @@
-//! The state that a driver publishes after each turn, so that reading it needs no request to the driver.
+//! The state that a driver publishes after each turn, so that reading it needs no request to the
+//! driver.
 
 use std::collections::BTreeMap;
 use std::fmt;

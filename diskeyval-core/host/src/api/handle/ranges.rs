@@ -1,8 +1,8 @@
 //! Scans, watches and backups.
 
 use diskeyval_proto::{
-    Answer, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View,
-    Watched,
+    Answer, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan,
+    View, Watched,
 };
 
 use super::keys::explain_loading;
@@ -15,10 +15,12 @@ impl Handle {
         self.view_with(Read::Local)
     }
 
-    /// Returns all keys and values with the consistency of `read`. A client refuses this: it cannot learn when keys expire.
+    /// Returns all keys and values with the consistency of `read`. A client refuses this: it cannot
+    /// learn when keys expire.
     pub fn view_with(&self, read: Read) -> Pending<View> {
         if self.is_client() {
-            let why = "a client has no view, since it cannot learn when keys expire: use `scan`, `mirror` or `transaction`";
+            let why = "a client has no view, since it cannot learn when keys expire: use `scan`, \
+                       `mirror` or `transaction`";
             let refusal = Refusal::ByNode { why: why.into(), is_temporary: false };
             return Pending::ready(Answer::Viewed(Err(refusal.into())), answered!(Viewed));
         }
@@ -28,7 +30,8 @@ impl Handle {
         }
     }
 
-    /// Returns the keys that this node has at once, even if it is still loading them. The view says so.
+    /// Returns the keys that this node has at once, even if it is still loading them. The view says
+    /// so.
     pub(crate) fn view_so_far(&self) -> Pending<View> {
         self.ask(Request::ViewOf { range: KeyRange::all(), read: Read::Local }, answered!(Viewed))
     }

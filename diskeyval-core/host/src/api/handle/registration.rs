@@ -1,7 +1,7 @@
 //! Keeps a key in the store for as long as its process runs.
 //!
-//! Only the first write replaces a value; later ones set the key if it is absent. So of two processes with one key the newer wins,
-//! and the older takes over when the newer ends.
+//! Only the first write replaces a value; later ones set the key if it is absent. So of two
+//! processes with one key the newer wins, and the older takes over when the newer ends.
 
 use std::future::{Future, poll_fn};
 use std::pin::pin;
@@ -16,8 +16,9 @@ use super::keys::with_lease;
 use super::locks::{RETRY_PAUSE, is_lost_attempt};
 use super::{Handle, Lease};
 
-/// So many registrations of a process watch their keys. Further ones read them as often as they renew their leases: a node takes a
-/// limited number of requests from a client, which needs some for those renewals.
+/// So many registrations of a process watch their keys. Further ones read them as often as they
+/// renew their leases: a node takes a limited number of requests from a client, which needs some
+/// for those renewals.
 const MAX_WATCHES: usize = 1024;
 
 /// How long one request waits for a change.
@@ -40,12 +41,19 @@ impl Handle {
         value: impl IntoBytes,
         ttl: Duration,
     ) -> Result<(), Error> {
-        let mut registration =
-            Registration { handle: self, key: key.into_bytes(), value: value.into_bytes(), ttl, seen: None };
+        let mut registration = Registration {
+            handle: self,
+            key: key.into_bytes(),
+            value: value.into_bytes(),
+            ttl,
+            seen: None,
+        };
         loop {
             match registration.keep_with_new_lease().await {
                 Err(Error::Refused(Refusal::Stopped)) => return Ok(()),
-                Err(error) if !error.is_retryable() && !is_lost_attempt(&error) => return Err(error),
+                Err(error) if !error.is_retryable() && !is_lost_attempt(&error) => {
+                    return Err(error);
+                }
                 _ => self.sleep(RETRY_PAUSE).await,
             }
         }
@@ -77,10 +85,13 @@ impl Registration<'_> {
 
     /// Sets the key if that is due, and waits until the key may have changed.
     async fn set_and_wait(&mut self, lease: &Lease) -> Result<(), Error> {
-        let (handle, set) = (self.handle, Op::set(self.key.clone(), self.value.clone()).expires(lease));
+        let (handle, set) =
+            (self.handle, Op::set(self.key.clone(), self.value.clone()).expires(lease));
         let seen = match self.seen {
             Some(seen) if handle.get_with(self.key.clone(), Read::Local).await?.is_some() => seen,
-            Some(_) => with_lease(handle.batch([set.only_if(Expect::Absent)]).await)?.revision.into(),
+            Some(_) => {
+                with_lease(handle.batch([set.only_if(Expect::Absent)]).await)?.revision.into()
+            }
             None => with_lease(handle.batch([set]).await)?.revision.into(),
         };
         self.seen = Some(seen);

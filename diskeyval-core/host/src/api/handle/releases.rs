@@ -1,8 +1,9 @@
 //! Lets the release of a dropped lease or lock leave the process before that exits.
 //!
-//! The drop itself only sends a request, since it must not block an executor. The wait for the answer comes later, where an exit may
-//! follow: when the last handle is dropped, and when the thread that has dropped the lease ends. The second covers a handle that is
-//! never dropped, such as one in a `static`, on systems that run the destructors of the main thread.
+//! The drop itself only sends a request, since it must not block an executor. The wait for the
+//! answer comes later, where an exit may follow: when the last handle is dropped, and when the
+//! thread that has dropped the lease ends. The second covers a handle that is never dropped, such
+//! as one in a `static`, on systems that run the destructors of the main thread.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -16,7 +17,8 @@ use event_listener::{Event, Listener};
 use super::{NodeShared, Promise};
 use crate::sync::lock;
 
-/// For how long after a drop its release is waited for. In an outage, the lease is then left to its time to live.
+/// For how long after a drop its release is waited for. In an outage, the lease is then left to its
+/// time to live.
 pub(super) const LIMIT: Duration = Duration::from_secs(1);
 
 thread_local! {
@@ -52,7 +54,10 @@ impl Release {
 
 /// Adds a release, and forgets the oldest ones that need no wait any more.
 fn add(releases: &mut VecDeque<Arc<Release>>, new: &Arc<Release>) {
-    while releases.pop_front_if(|old| old.is_answered() || old.deadline + LIMIT <= new.deadline).is_some() {}
+    while releases
+        .pop_front_if(|old| old.is_answered() || old.deadline + LIMIT <= new.deadline)
+        .is_some()
+    {}
     releases.push_back(new.clone());
 }
 
@@ -94,7 +99,8 @@ impl Releases {
 }
 
 impl NodeShared {
-    /// Ends the lease that was requested with this number. The engine repeats that until the lease has ended.
+    /// Ends the lease that was requested with this number. The engine repeats that until the lease
+    /// has ended.
     pub(super) fn release(&self, number: u64, budget: Duration) {
         let request = Request::EndLease { handle: number };
         #[cfg(feature = "inspect")]
@@ -103,8 +109,11 @@ impl NodeShared {
             return self.forget_lease(number);
         }
         let deadline = Instant::now() + LIMIT;
-        let release =
-            Arc::new(Release { is_answered: AtomicBool::new(false), answered: Event::new(), deadline });
+        let release = Arc::new(Release {
+            is_answered: AtomicBool::new(false),
+            answered: Event::new(),
+            deadline,
+        });
         add(&mut lock(&self.releases.open), &release);
         let of_driver = release.clone();
         let promise = Promise::with_callback(move |_| {

@@ -58,7 +58,8 @@ impl Subscribers {
                 readers.extend(reader.take());
             }
         }
-        // No lock is held: an executor may drop the task at this moment, and with it the subscription.
+        // No lock is held: an executor may drop the task at this moment, and with it the
+        // subscription.
         readers.into_iter().for_each(wake_task);
     }
 }
@@ -100,7 +101,9 @@ impl Subscription {
     /// Polls for the next event. Returns `None` when the node has stopped.
     pub fn poll(&self, context: &Context<'_>) -> Poll<Option<Notice>> {
         let State { queues, is_closed, .. } = &mut *self.shared.subscribers.state.lock();
-        let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else { return Poll::Ready(None) };
+        let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else {
+            return Poll::Ready(None);
+        };
         if backlog.is_empty() && !*is_closed {
             *reader = Some(context.waker().clone());
             return Poll::Pending;
@@ -124,7 +127,11 @@ impl Subscription {
     pub fn is_over(&self) -> bool {
         let state = self.shared.subscribers.state.lock();
         state.is_closed
-            && state.queues.get(&self.number).and_then(|queue| queue.0.as_ref()).is_none_or(Backlog::is_empty)
+            && state
+                .queues
+                .get(&self.number)
+                .and_then(|queue| queue.0.as_ref())
+                .is_none_or(Backlog::is_empty)
     }
 }
 
@@ -148,7 +155,8 @@ mod tests {
     use crate::sync::lock;
     use diskeyval_proto::Limits;
 
-    /// An executor that has ended drops the task instead of running it, together with what the task waits for.
+    /// An executor that has ended drops the task instead of running it, together with what the task
+    /// waits for.
     #[test]
     fn a_reader_that_is_dropped_as_it_is_woken_harms_no_other() {
         struct Gone(Mutex<Option<Subscription>>);
@@ -161,7 +169,8 @@ mod tests {
         let about = NodeInfo::client(diskeyval_proto::testkit::id("c"));
         let shared = Arc::new(NodeShared::new(about, &Limits::default(), None, Blocking, || ()));
         let handle = Handle::new(shared.clone(), std::time::Duration::ZERO);
-        let [first, other] = [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
+        let [first, other] =
+            [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
         let gone = Arc::new(Gone(Mutex::default()));
         assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());
         *lock(&gone.0) = Some(first);

@@ -96,10 +96,13 @@ impl World {
     }
 
     fn process_as(&mut self, is_client: bool) -> Handle {
-        let about = NodeInfo { is_client, ..NodeInfo::client(NodeId::new("web").expect("a good name")) };
+        let about =
+            NodeInfo { is_client, ..NodeInfo::client(NodeId::new("web").expect("a good name")) };
         let runtime = Simulated(TimeSource::Simulated(self.time.clone()));
-        let handle =
-            Handle::new(Arc::new(NodeShared::new(about, &Limits::default(), None, runtime, || ())), BUDGET);
+        let handle = Handle::new(
+            Arc::new(NodeShared::new(about, &Limits::default(), None, runtime, || ())),
+            BUDGET,
+        );
         self.processes.push(handle.clone());
         handle
     }
@@ -175,8 +178,11 @@ impl World {
                     let number = self.leases.iter().position(|lease| *lease == (process, *handle));
                     *handle = number.expect("it was requested") as u64;
                 }
-                let range =
-                    if let Request::ViewOf { range, .. } = &request { Some(range.clone()) } else { None };
+                let range = if let Request::ViewOf { range, .. } = &request {
+                    Some(range.clone())
+                } else {
+                    None
+                };
                 self.tickets += 1;
                 self.open.insert(Ticket(self.tickets), (promise, range));
                 inputs.push(Input::Ask { ticket: Ticket(self.tickets), request, budget });
@@ -221,12 +227,20 @@ impl World {
 fn long_calls_have_more_time_unless_the_program_has_set_a_limit() {
     let budgets = |handle: &Handle| {
         let change = MemberChange::Remove { node: handle.id().clone() };
-        drop((handle.snapshot(), handle.change(change), handle.transfer_leadership(None), handle.get("k")));
+        drop((
+            handle.snapshot(),
+            handle.change(change),
+            handle.transfer_leadership(None),
+            handle.get("k"),
+        ));
         let requests = handle.shared.take_requests();
         requests.iter().map(|(_, budget, _)| budget.as_secs()).collect::<Vec<_>>()
     };
     let handle = World::new(|_| ()).process();
     assert_eq!(budgets(&handle), [600, 60, 60, 2]);
     assert_eq!(budgets(&handle.with_timeout(BUDGET)), [2; 4]);
-    assert_eq!(budgets(&Handle::new(handle.shared.clone(), Duration::from_secs(100))), [600, 100, 100, 100]);
+    assert_eq!(
+        budgets(&Handle::new(handle.shared.clone(), Duration::from_secs(100))),
+        [600, 100, 100, 100]
+    );
 }

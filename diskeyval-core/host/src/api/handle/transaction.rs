@@ -1,11 +1,15 @@
-//! Optimistic transactions and updates: read, call a function of the program, and commit unless the keys have changed.
+//! Optimistic transactions and updates: read, call a function of the program, and commit unless the
+//! keys have changed.
 //!
-//! 1. The function sees one state of the store, with its own changes on top. It never waits, so it is the same in both adapters.
-//! 2. Its changes are one batch, which expects the revisions of all keys that it has read, and the numbers of keys in the ranges
-//!    (`ranges.rs`). After a conflict, the function runs again.
-//! 3. The first read is linearizable, so every state has the writes that were acknowledged before the call.
-//! 4. A transaction may start from the commit of the one before it in this process, while that is still on its way (`queues.rs`).
-//!    Only its own commit can confirm such a state. After any other result, it waits for the end of the chain, and runs again.
+//! 1. The function sees one state of the store, with its own changes on top. It never waits, so it
+//!    is the same in both adapters.
+//! 2. Its changes are one batch, which expects the revisions of all keys that it has read, and the
+//!    numbers of keys in the ranges (`ranges.rs`). After a conflict, the function runs again.
+//! 3. The first read is linearizable, so every state has the writes that were acknowledged before
+//!    the call.
+//! 4. A transaction may start from the commit of the one before it in this process, while that is
+//!    still on its way (`queues.rs`). Only its own commit can confirm such a state. After any other
+//!    result, it waits for the end of the chain, and runs again.
 
 mod blind;
 mod footprint;
@@ -36,10 +40,11 @@ use queues::{Failure, Places, Turn};
 use reader::{Missing, Reader};
 use state::State;
 
-/// The keys as the function of a transaction sees them: one state of the store, with its own changes on top.
+/// The keys as the function of a transaction sees them: one state of the store, with its own
+/// changes on top.
 ///
-/// Nothing is written before the function has returned `Ok`. A transaction that changes a key can have 1024 operations: one for
-/// each key that it uses, for each range and for each append.
+/// Nothing is written before the function has returned `Ok`. A transaction that changes a key can
+/// have 1024 operations: one for each key that it uses, for each range and for each append.
 #[doc(alias = "txn")]
 pub struct Transaction {
     state: State,
@@ -53,11 +58,13 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    /// Returns the value of a key, or `None` if there is no such key. The transaction commits only if the key is still the same.
+    /// Returns the value of a key, or `None` if there is no such key. The transaction commits only
+    /// if the key is still the same.
     ///
     /// # Errors
-    /// [`Refusal::NotFetched`], on a remote client only. Pass it on with `?`: the client fetches the key, and calls the function again.
-    /// Each such call takes a round trip. To fetch many keys in one, ask for all of them before the first `?`:
+    /// [`Refusal::NotFetched`], on a remote client only. Pass it on with `?`: the client fetches
+    /// the key, and calls the function again. Each such call takes a round trip. To fetch many keys
+    /// in one, ask for all of them before the first `?`:
     ///
     /// ```
     /// # fn example(tx: &mut diskeyval_host::Transaction) -> Result<(), diskeyval_proto::Error> {
@@ -68,7 +75,8 @@ impl Transaction {
     /// ```
     pub fn get(&mut self, key: impl IntoBytes) -> Result<Option<Bytes>, Error> {
         let key = key.into_bytes();
-        let is_changed = self.footprint.accesses.get(&key).is_some_and(|access| access.change.is_some());
+        let is_changed =
+            self.footprint.accesses.get(&key).is_some_and(|access| access.change.is_some());
         if !is_changed && !self.state.has(&key) {
             self.missing.keys.push(key);
             return Err(Refusal::NotFetched.into());
@@ -77,13 +85,20 @@ impl Transaction {
         Ok(self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key)))
     }
 
-    /// Sets the value of a key. The key then never expires, unless the handle was made by `with_expiry`.
+    /// Sets the value of a key. The key then never expires, unless the handle was made by
+    /// `with_expiry`.
     pub fn set(&mut self, key: impl IntoBytes, value: impl IntoBytes) {
         self.set_with(key, value, self.expiry.unwrap_or_default());
     }
 
-    /// Sets the value of a key, and lets the key expire. With [`Expiry::Keep`], it expires when it would have.
-    pub fn set_with(&mut self, key: impl IntoBytes, value: impl IntoBytes, expiry: impl Into<Expiry>) {
+    /// Sets the value of a key, and lets the key expire. With [`Expiry::Keep`], it expires when it
+    /// would have.
+    pub fn set_with(
+        &mut self,
+        key: impl IntoBytes,
+        value: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) {
         let mut expiry = expiry.into();
         if let Expiry::After(ttl) = &mut expiry {
             match whole(*ttl) {
@@ -99,7 +114,8 @@ impl Transaction {
         self.overwrite(key.into_bytes()).change = Some(Change::Deleted);
     }
 
-    /// Returns the access for a change that replaces the value of a key, and with it earlier additions.
+    /// Returns the access for a change that replaces the value of a key, and with it earlier
+    /// additions.
     fn overwrite(&mut self, key: Bytes) -> &mut Access {
         self.footprint.sums.remove(&key);
         self.footprint.accesses.entry(key).or_default()
@@ -114,7 +130,12 @@ impl Transaction {
     /// Lets the transaction commit only while the key of a lock has this revision.
     pub(super) fn check_lock(&mut self, key: &Bytes, revision: u64) -> Result<(), Error> {
         self.get(key.clone())?;
-        if self.footprint.accesses.get(key).is_some_and(|access| access.read == Some(Some(revision))) {
+        if self
+            .footprint
+            .accesses
+            .get(key)
+            .is_some_and(|access| access.read == Some(Some(revision)))
+        {
             return Ok(());
         }
         Err(self.fail(Refusal::LeaseEnded))
@@ -123,7 +144,9 @@ impl Transaction {
 
 impl fmt::Debug for Transaction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Transaction").field("keys", &self.footprint.accesses.len()).finish_non_exhaustive()
+        f.debug_struct("Transaction")
+            .field("keys", &self.footprint.accesses.len())
+            .finish_non_exhaustive()
     }
 }
 
@@ -180,7 +203,8 @@ impl Handle {
         Ok(value)
     }
 
-    /// As [`transaction`](Handle::transaction), and also returns the commit, if the transaction has changed anything.
+    /// As [`transaction`](Handle::transaction), and also returns the commit, if the transaction has
+    /// changed anything.
     pub async fn transaction_with_commit<T, E: From<Error>>(
         &self,
         body: impl FnMut(&mut Transaction) -> Result<T, E>,
@@ -189,15 +213,17 @@ impl Handle {
         Ok((value, (revision != 0).then_some(Commit { revision })))
     }
 
-    /// Replaces the value of a key, unless `change` refuses. It returns the new value, and a result for the caller.
+    /// Replaces the value of a key, unless `change` refuses. It returns the new value, and a result
+    /// for the caller.
     pub async fn try_update<V: IntoBytes, T, E: From<Error>>(
         &self,
         key: impl IntoBytes,
         mut change: impl FnMut(Option<&[u8]>) -> Result<(V, T), E>,
     ) -> Result<T, E> {
         let key = key.into_bytes();
-        let (value, _) =
-            self.run_on(key, move |transaction, key| change(transaction.get(key)?.as_deref())).await?;
+        let (value, _) = self
+            .run_on(key, move |transaction, key| change(transaction.get(key)?.as_deref()))
+            .await?;
         Ok(value)
     }
 
@@ -216,14 +242,16 @@ impl Handle {
         Ok(value)
     }
 
-    /// Replaces the value of a key by the result of `change`. Retries if another process has changed the key meanwhile.
+    /// Replaces the value of a key by the result of `change`. Retries if another process has
+    /// changed the key meanwhile.
     pub async fn update<V: IntoBytes>(
         &self,
         key: impl IntoBytes,
         mut change: impl FnMut(Option<&[u8]>) -> V,
     ) -> Result<Commit, Error> {
-        let change =
-            move |transaction: &mut Transaction, key| Ok((change(transaction.get(key)?.as_deref()), ()));
+        let change = move |transaction: &mut Transaction, key| {
+            Ok((change(transaction.get(key)?.as_deref()), ()))
+        };
         self.run_on(key.into_bytes(), change).await.map(|((), revision)| Commit { revision })
     }
 
@@ -235,7 +263,11 @@ impl Handle {
         mut change: impl FnMut(Option<T>) -> T,
     ) -> Result<Commit, Error> {
         let change = move |transaction: &mut Transaction, key| {
-            Ok((encoding.encode_for(encoding.decoder(), &change(encoding.get_in(transaction, key)?))?, ()))
+            Ok((
+                encoding
+                    .encode_for(encoding.decoder(), &change(encoding.get_in(transaction, key)?))?,
+                (),
+            ))
         };
         self.run_on(key.into_bytes(), change).await.map(|((), revision)| Commit { revision })
     }
@@ -255,7 +287,8 @@ impl Handle {
         self.run(reader, body).await
     }
 
-    /// Runs a transaction. Returns its result and the revision of its commit, or 0 if it has changed nothing.
+    /// Runs a transaction. Returns its result and the revision of its commit, or 0 if it has
+    /// changed nothing.
     async fn run<T, E: From<Error>>(
         &self,
         mut reader: Reader,
@@ -290,8 +323,8 @@ impl Handle {
                 Attempt::Commit(value, state, footprint) => {
                     let updated = queues::updated(&footprint);
                     let has_turn = places.is_some();
-                    let places =
-                        places.get_or_insert_with(|| Places::enter(self, &updated, &state, &footprint));
+                    let places = places
+                        .get_or_insert_with(|| Places::enter(self, &updated, &state, &footprint));
                     if has_turn || places.may_commit_at_once() {
                         let began = self.now();
                         let failure = match self.until(end).commit(state, footprint, places).await {
@@ -300,7 +333,8 @@ impl Handle {
                                 return Ok((value, revision));
                             }
                             Ok(Err(conflict)) => conflict,
-                            // The refusal may concern a value that the function would never have made of a stored state.
+                            // The refusal may concern a value that the function would never have
+                            // made of a stored state.
                             Err(Error::Refused(_))
                                 if places.has_predecessor() && self.now() < last_commit =>
                             {
@@ -317,7 +351,8 @@ impl Handle {
                 }
             }
             let places = places.as_mut().expect("only a transaction in a queue runs again");
-            let turn = places.wait_for_turn(last_commit).await.ok_or_else(|| contended(conflicts))?;
+            let turn =
+                places.wait_for_turn(last_commit).await.ok_or_else(|| contended(conflicts))?;
             state = match turn {
                 Turn::Chained(state) => state,
                 Turn::First => reader.read(self, || places.keys_of_successors(), end).await?,
@@ -345,10 +380,12 @@ impl Handle {
         let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
         let result = match (written, swap) {
             // Before all members are upgraded to batches, no key expires.
-            (Err(Error::Refused(Refusal::NotYet { .. })), Some((key, expect, Expiry::Keep, value)))
-                if !places.has_predecessor() =>
-            {
-                let swap = self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
+            (
+                Err(Error::Refused(Refusal::NotYet { .. })),
+                Some((key, expect, Expiry::Keep, value)),
+            ) if !places.has_predecessor() => {
+                let swap =
+                    self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
                 return Ok(match Swap::from(swap) {
                     Swap::Swapped { revision } => Ok(revision),
                     _ => Err(Failure::Conflict(None)),
@@ -358,7 +395,9 @@ impl Handle {
         };
         places.give_way(result.advised_pause());
         let has_failed = |result: &OpResult| !result.is_applied() && *result != OpResult::Skipped;
-        let Some(place) = result.results.iter().position(has_failed) else { return Ok(Ok(result.revision)) };
+        let Some(place) = result.results.iter().position(has_failed) else {
+            return Ok(Ok(result.revision));
+        };
         let blind_op = place.checked_sub(first_blind).and_then(|nth| blind.get(nth));
         match (blind_op, result.results[place]) {
             (Some(op), failed) => Err(blind::refusal_of(op, failed).into()),
@@ -384,7 +423,9 @@ fn attempt<T, E: From<Error>>(
     let result = body(&mut transaction);
     let Transaction { state, footprint, missing, mistake, .. } = transaction;
     match (result, mistake) {
-        (Ok(value), None) if footprint.has_changes() && missing.is_empty() && state.can_check(&footprint) => {
+        (Ok(value), None)
+            if footprint.has_changes() && missing.is_empty() && state.can_check(&footprint) =>
+        {
             Ok(Attempt::Commit(value, state, footprint))
         }
         _ if state.is_tentative() => Ok(Attempt::Repeat),

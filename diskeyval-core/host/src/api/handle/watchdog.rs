@@ -1,11 +1,11 @@
 //! Ends the calls of a node whose thread does not run.
 //!
-//! The engine ends a call that is late, but only in a turn, and the program can keep turns from happening:
-//! its log subscriber or an inline callback blocks, or its loop stands still. A timer for each call would
-//! slow every write, so one thread checks all nodes of the process.
+//! The engine ends a call that is late, but only in a turn, and the program can keep turns from
+//! happening: its log subscriber or an inline callback blocks, or its loop stands still. A timer
+//! for each call would slow every write, so one thread checks all nodes of the process.
 //!
-//! That thread counts its own ticks, and reads no clock. So after a pause of the whole process, the driver
-//! has time to hand out the answers that have arrived.
+//! That thread counts its own ticks, and reads no clock. So after a pause of the whole process, the
+//! driver has time to hand out the answers that have arrived.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -30,11 +30,11 @@ const TICK: Duration = Duration::from_millis(500);
 /// A driver counts as blocked if it takes no turn for so many ticks after it was woken.
 const SILENT_TICKS: u8 = 2;
 
-const BY_THE_LOG: &str = "it waits for the `tracing` subscriber of this program; give that a writer that \
-    never blocks, such as `tracing_appender::non_blocking`";
+const BY_THE_LOG: &str = "it waits for the `tracing` subscriber of this program; give that a \
+                          writer that never blocks, such as `tracing_appender::non_blocking`";
 
-const BY_THE_PROGRAM: &str = "it takes no turns; a callback of `on_complete_inline` must not block, and a \
-    driver of `with_driver` must keep running";
+const BY_THE_PROGRAM: &str = "it takes no turns; a callback of `on_complete_inline` must not \
+                              block, and a driver of `with_driver` must keep running";
 
 /// Keeps the thread running. Each driver has one.
 #[derive(Debug)]
@@ -100,8 +100,11 @@ impl TimedCalls {
         if matches!(request, Request::Watch { .. } | Request::Journal(_)) {
             return;
         }
-        let call =
-            Call { promise: promise.downgrade(), left: Some(budget), has_effect: request.has_effect() };
+        let call = Call {
+            promise: promise.downgrade(),
+            left: Some(budget),
+            has_effect: request.has_effect(),
+        };
         let mut calls = lock(&self.calls);
         if calls.len() == calls.capacity() {
             calls.retain(|call| call.promise.is_in_use());
@@ -187,7 +190,8 @@ mod tests {
     use crate::driver::dropped_writes::DroppedWrites;
 
     fn without_driver() -> Handle {
-        let shared = NodeShared::new(NodeInfo::client(id("c")), &Limits::default(), None, Blocking, || ());
+        let shared =
+            NodeShared::new(NodeInfo::client(id("c")), &Limits::default(), None, Blocking, || ());
         shared.timed_calls.note_turn();
         Handle::new(shared.into(), 4 * TICK)
     }
@@ -202,7 +206,8 @@ mod tests {
         let (mut seen, mut read) = (handle.set("seen", "v"), handle.get("k"));
         let mut taken = handle.shared().take_requests();
         assert!(!taken[0].2.report_drop(Ticket(7), &dropped));
-        let (mut unseen, mut patient) = (handle.set("unseen", "v"), handle.with_timeout(99 * TICK).get("k"));
+        let (mut unseen, mut patient) =
+            (handle.set("unseen", "v"), handle.with_timeout(99 * TICK).get("k"));
         let mut watch = handle.watched(diskeyval_proto::KeyRange::all(), 0.into());
         let mut released = handle.end_lease(1);
         ticks(&handle, &mut silent, 4 + SILENT_TICKS);
@@ -217,7 +222,11 @@ mod tests {
         let left = handle.shared().take_requests();
         assert!(matches!(
             left[..],
-            [(Request::Get { .. }, ..), (Request::Watch { .. }, ..), (Request::EndLease { .. }, ..)]
+            [
+                (Request::Get { .. }, ..),
+                (Request::Watch { .. }, ..),
+                (Request::EndLease { .. }, ..)
+            ]
         ));
     }
 

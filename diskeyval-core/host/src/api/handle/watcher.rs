@@ -18,11 +18,12 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before the node is asked again, if it could not answer.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// The updates of a range of keys, each once and in order ([`Store::watch`](crate::store::Store::watch)).
-/// This stream ends when the node has stopped, or with another error that stays ([`end`](Watcher::end)).
+/// The updates of a range of keys, each once and in order
+/// ([`Store::watch`](crate::store::Store::watch)). This stream ends when the node has stopped, or
+/// with another error that stays ([`end`](Watcher::end)).
 ///
-/// A slow reader costs the node nothing: it continues from its [`position`](Watcher::position), and gets a
-/// [`Gap`](WatchEvent::Gap) if the node no longer has all updates since
+/// A slow reader costs the node nothing: it continues from its [`position`](Watcher::position), and
+/// gets a [`Gap`](WatchEvent::Gap) if the node no longer has all updates since
 /// ([`Limits::history_bytes`](diskeyval_proto::Limits::history_bytes)).
 ///
 /// The updates of a typed watch ([`Typed::watch`](crate::store::Typed::watch)) are
@@ -70,27 +71,28 @@ impl Watcher {
 }
 
 impl<U> Watcher<U> {
-    /// Returns the position after the last event that was returned. Store it to continue later, on any node
-    /// of the cluster, with [`Watch::after`](crate::Watch::after).
+    /// Returns the position after the last event that was returned. Store it to continue later, on
+    /// any node of the cluster, with [`Watch::after`](crate::Watch::after).
     pub fn position(&self) -> Position {
         self.state.position()
     }
 
-    /// Returns `true` if the events so far add up to one revision of the keys. That is not so after a part of
-    /// a batch, nor while there are [present keys](crate::Watch::with_present) that were not returned yet, at
-    /// the beginning and after a [`Gap`](WatchEvent::Gap).
+    /// Returns `true` if the events so far add up to one revision of the keys. That is not so after
+    /// a part of a batch, nor while there are [present keys](crate::Watch::with_present) that were
+    /// not returned yet, at the beginning and after a [`Gap`](WatchEvent::Gap).
     pub fn is_complete(&self) -> bool {
         self.state.is_complete()
     }
 
-    /// Returns why the watch has ended, or `None` while it goes on. An error that passes, such as a lost
-    /// quorum, ends no watch.
+    /// Returns why the watch has ended, or `None` while it goes on. An error that passes, such as a
+    /// lost quorum, ends no watch.
     #[must_use = "this ends nothing: drop the watcher to end the watch"]
     pub fn end(&self) -> Option<&Error> {
         self.state.end()
     }
 
-    /// Waits for the next event and returns it, or `None` when the watch has ended ([`end`](Watcher::end)).
+    /// Waits for the next event and returns it, or `None` when the watch has ended
+    /// ([`end`](Watcher::end)).
     ///
     /// # Cancellation
     /// Dropping the future loses no event.
@@ -98,8 +100,8 @@ impl<U> Watcher<U> {
         poll_fn(|context| self.poll_next(context)).await
     }
 
-    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in
-    /// time, or if the watch has ended ([`is_over`](Watcher::is_over)).
+    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was
+    /// none in time, or if the watch has ended ([`is_over`](Watcher::is_over)).
     ///
     /// # Cancellation
     /// As [`next`](Watcher::next).
@@ -116,8 +118,8 @@ impl<U> Watcher<U> {
         }
     }
 
-    /// Returns `true` if the watch has ended, because the node has stopped for example, and all events were
-    /// read.
+    /// Returns `true` if the watch has ended, because the node has stopped for example, and all
+    /// events were read.
     pub fn is_over(&self) -> bool {
         self.end().is_some()
     }

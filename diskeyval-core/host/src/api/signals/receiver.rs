@@ -1,7 +1,8 @@
 //! Decides who ends a process after a signal, in real and in simulated processes.
 //!
 //! 1. The program does, if it waits for the signal.
-//! 2. If it has waited before, it may be between two waits, as in a loop with `select!`. So the signal is kept for a while.
+//! 2. If it has waited before, it may be between two waits, as in a loop with `select!`. So the
+//!    signal is kept for a while.
 //! 3. Otherwise the library does.
 
 use std::future::Future;
@@ -26,7 +27,8 @@ pub(crate) struct Receiver {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The number of places at which the program waits for the signal. `None` before its first wait.
+    /// The number of places at which the program waits for the signal. `None` before its first
+    /// wait.
     waiters: Option<usize>,
     has_signal: bool,
     ended_by: Option<EndedBy>,
@@ -58,9 +60,12 @@ impl Receiver {
         self.decided().await
     }
 
-    /// Gives a signal that is kept to the library. Returns who ends the process, or `None` if there was no signal.
+    /// Gives a signal that is kept to the library. Returns who ends the process, or `None` if there
+    /// was no signal.
     pub(super) fn stop_keeping(&self) -> Option<EndedBy> {
-        self.change(|state| state.ended_by = state.ended_by.or(state.has_signal.then_some(EndedBy::Library)))
+        self.change(|state| {
+            state.ended_by = state.ended_by.or(state.has_signal.then_some(EndedBy::Library))
+        })
     }
 
     /// Completes at the signal. The program counts as waiting while the future exists.

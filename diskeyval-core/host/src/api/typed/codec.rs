@@ -1,7 +1,7 @@
 //! How a typed handle writes and compares its values.
 //!
-//! Writes take types that are only `Serialize`, and reads types that are only `Deserialize`. So a handle
-//! learns the deserializer with its first read or comparison.
+//! Writes take types that are only `Serialize`, and reads types that are only `Deserialize`. So a
+//! handle learns the deserializer with its first read or comparison.
 
 use std::any::type_name;
 use std::collections::BTreeMap;
@@ -17,8 +17,8 @@ use super::{Decoder, Encoding};
 use crate::api::handle::{Handle, Transaction, after_effect};
 use crate::api::results::Swap;
 
-/// So many copies show whether the encoding of a value varies. Those of a hashed set of two all agree once in
-/// 32,768 times, which costs one needless mismatch.
+/// So many copies show whether the encoding of a value varies. Those of a hashed set of two all
+/// agree once in 32,768 times, which costs one needless mismatch.
 const COPIES: usize = 16;
 
 /// The encoding of a typed handle and its clones.
@@ -46,8 +46,8 @@ impl<T: DeserializeOwned> Codec<T> {
         self.encoding
     }
 
-    /// Returns the value of a key, and changes when the key expires. A value that is no `T` is refused, and
-    /// keeps its expiry.
+    /// Returns the value of a key, and changes when the key expires. A value that is no `T` is
+    /// refused, and keeps its expiry.
     pub(crate) async fn get_and_expire(
         &self,
         handle: &Handle,
@@ -58,13 +58,15 @@ impl<T: DeserializeOwned> Codec<T> {
         let check = |found: Option<Versioned>| {
             found.map_or(Ok(()), |found| encoding.decode::<T>(&key, &found).map(drop))
         };
-        // A condition on the value would cost a quorum for each call, and concurrent calls would conflict. A
-        // local read costs none.
+        // A condition on the value would cost a quorum for each call, and concurrent calls would
+        // conflict. A local read costs none.
         if check(handle.until(end).get_with(key.clone(), Read::Local).await?).is_err() {
             check(handle.until(end).get_with(key.clone(), Read::Linearizable).await?)?;
         }
         let found = handle.until(end).get_and_expire(key.clone(), expiry).await?;
-        found.map(|found| Ok(encoding.decode(&key, &found).map_err(after_effect)?.value)).transpose()
+        found
+            .map(|found| Ok(encoding.decode(&key, &found).map_err(after_effect)?.value))
+            .transpose()
     }
 }
 
@@ -94,11 +96,17 @@ impl<T: Serialize> Codec<T> {
     }
 
     /// Returns the operation that sets a key, with the expiry of the handle.
-    pub(crate) fn set_op(&self, handle: &Handle, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
+    pub(crate) fn set_op(
+        &self,
+        handle: &Handle,
+        key: impl IntoBytes,
+        value: &T,
+    ) -> Result<Op, Error> {
         Ok(Op::set(key, self.encode(value)?).expires(handle.expiry.unwrap_or(Expiry::Never)))
     }
 
-    /// Sets a key in a transaction, with the expiry of the handle, or else with that of the transaction.
+    /// Sets a key in a transaction, with the expiry of the handle, or else with that of the
+    /// transaction.
     pub(crate) fn set_in(
         &self,
         handle: &Handle,
@@ -130,8 +138,8 @@ impl<T: Serialize> Codec<T> {
         Ok(())
     }
 
-    /// Sets a key, or deletes it, if it is as expected. A value also matches if it is the same once it was
-    /// read as a `T`.
+    /// Sets a key, or deletes it, if it is as expected. A value also matches if it is the same once
+    /// it was read as a `T`.
     pub(crate) async fn swap(
         &self,
         handle: &Handle,
@@ -142,10 +150,13 @@ impl<T: Serialize> Codec<T> {
         let (end, mut condition) = (handle.deadline(), expect.clone());
         loop {
             let swap = match value.clone() {
-                Some(value) => handle.until(end).compare_and_set(key.clone(), condition, value).await?,
+                Some(value) => {
+                    handle.until(end).compare_and_set(key.clone(), condition, value).await?
+                }
                 None => handle.until(end).compare_and_delete(key.clone(), condition).await?,
             };
-            let (Swap::Mismatch { revision, actual: Some(_) }, Expect::Value(expected)) = (swap, &expect)
+            let (Swap::Mismatch { revision, actual: Some(_) }, Expect::Value(expected)) =
+                (swap, &expect)
             else {
                 return Ok(swap);
             };
@@ -163,7 +174,10 @@ impl<T: Serialize> Codec<T> {
                         self.check_comparable(expected, |one, other| self.is_same(one, other))?;
                     }
                     let actual = found.map(|found| found.revision);
-                    return Ok(Swap::Mismatch { revision: revision.max(actual.unwrap_or(0)), actual });
+                    return Ok(Swap::Mismatch {
+                        revision: revision.max(actual.unwrap_or(0)),
+                        actual,
+                    });
                 }
             }
         }
@@ -172,8 +186,10 @@ impl<T: Serialize> Codec<T> {
     /// Returns a value as it is written once it was read as a `T`, or else as it is.
     fn rewritten(&self, value: &Bytes) -> Bytes {
         let stored = Versioned { value: value.clone(), revision: 0 };
-        let rewritten =
-            self.decoder.get().and_then(|decode| self.encoding.encode(&decode(b"", &stored).ok()?).ok());
+        let rewritten = self
+            .decoder
+            .get()
+            .and_then(|decode| self.encoding.encode(&decode(b"", &stored).ok()?).ok());
         rewritten.unwrap_or(stored.value)
     }
 
@@ -182,29 +198,39 @@ impl<T: Serialize> Codec<T> {
     }
 
     /// Refuses a value whose copies differ in their encoding: it would look changed for ever.
-    fn check_comparable(&self, value: &Bytes, is_same: impl Fn(&[u8], &[u8]) -> bool) -> Result<(), Error> {
+    fn check_comparable(
+        &self,
+        value: &Bytes,
+        is_same: impl Fn(&[u8], &[u8]) -> bool,
+    ) -> Result<(), Error> {
         let first = self.rewritten(value);
         if (1..COPIES).all(|_| is_same(&first, &self.rewritten(value))) {
             return Ok(());
         }
         let why = format!(
-            "equal values of {} have different encodings, so they cannot be compared: use `update` or \
-             `Expect::Revision`, or a `BTreeSet` or `BTreeMap` in place of a hashed one",
+            "equal values of {} have different encodings, so they cannot be compared: use \
+             `update` or `Expect::Revision`, or a `BTreeSet` or `BTreeMap` in place of a hashed \
+             one",
             type_name::<T>()
         );
         Err(Refusal::Codec { why }.into())
     }
 }
 
-/// Compares JSON, whatever the order of its fields. Numbers are compared as text, so none is rounded.
+/// Compares JSON, whatever the order of its fields. Numbers are compared as text, so none is
+/// rounded.
 fn is_same_json(one: &[u8], other: &[u8]) -> bool {
     if one == other || one.len() != other.len() {
         return one == other;
     }
-    let are_same =
-        |(one, other): (&RawValue, &RawValue)| is_same_json(one.get().as_bytes(), other.get().as_bytes());
-    if let [Ok(one), Ok(other)] = [one, other].map(serde_json::from_slice::<BTreeMap<String, &RawValue>>) {
-        return one.keys().eq(other.keys()) && one.into_values().zip(other.into_values()).all(are_same);
+    let are_same = |(one, other): (&RawValue, &RawValue)| {
+        is_same_json(one.get().as_bytes(), other.get().as_bytes())
+    };
+    if let [Ok(one), Ok(other)] =
+        [one, other].map(serde_json::from_slice::<BTreeMap<String, &RawValue>>)
+    {
+        return one.keys().eq(other.keys())
+            && one.into_values().zip(other.into_values()).all(are_same);
     }
     let [Ok(one), Ok(other)] = [one, other].map(serde_json::from_slice::<Vec<&RawValue>>) else {
         return false;

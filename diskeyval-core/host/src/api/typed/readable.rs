@@ -96,7 +96,11 @@ impl Serializer for Walk<'_> {
         value.serialize(self)
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> Result<(), Error> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: Name,
+        value: &T,
+    ) -> Result<(), Error> {
         value.serialize(self)
     }
 
@@ -164,7 +168,10 @@ mod tests {
             (vec![], [true, false]),
         ] {
             let show = Show { ratings };
-            assert_eq!([Encoding::Json, Encoding::Postcard].map(|it| it.encode(&show).is_ok()), expected);
+            assert_eq!(
+                [Encoding::Json, Encoding::Postcard].map(|it| it.encode(&show).is_ok()),
+                expected
+            );
         }
     }
 

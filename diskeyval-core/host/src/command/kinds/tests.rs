@@ -28,7 +28,10 @@ fn keys_can_expire_and_locks_have_names() {
     let set = Command::SetExpiring { key: "k".into(), value: "two words".into(), ttl };
     assert_eq!(parsed("setex 1.5 k two words"), set);
     assert_eq!(parsed("expire k 1.5"), Command::Expire { key: "k".into(), expiry: ttl.into() });
-    assert_eq!(parsed("expire k never"), Command::Expire { key: "k".into(), expiry: Expiry::Never });
+    assert_eq!(
+        parsed("expire k never"),
+        Command::Expire { key: "k".into(), expiry: Expiry::Never }
+    );
     assert_eq!(parsed(r#"quoted ttl "a b""#), Command::Ttl { key: "a b".into() });
     assert_eq!(parsed("lock jobs 1.5 "), Command::Lock { name: "jobs".into(), ttl });
     for (line, why) in [
@@ -81,11 +84,17 @@ fn quoted_keys_have_the_syntax_in_which_they_are_printed() {
     assert_eq!(parsed(r#"quoted set "a b" c "d""#), set("a b", r#"c "d""#));
     assert_eq!(parsed(r#"quoted cas "a b" - c"#), cas("a b", None, "c"));
     for line in ["quoted", "quoted get", "quoted get k", r#"quoted get "k"#, r#"quoted get "k"l"#] {
-        assert!(Command::parse(line.as_bytes()).is_err_and(|why| why.contains("`state`")), "{line}");
+        assert!(
+            Command::parse(line.as_bytes()).is_err_and(|why| why.contains("`state`")),
+            "{line}"
+        );
     }
-    for line in
-        [r#"quoted get "k" l"#, r#"quoted state "k""#, r#"quoted quoted get "k""#, r#"quoted set "k""#]
-    {
+    for line in [
+        r#"quoted get "k" l"#,
+        r#"quoted state "k""#,
+        r#"quoted quoted get "k""#,
+        r#"quoted set "k""#,
+    ] {
         assert!(Command::parse(line.as_bytes()).is_err(), "{line}");
     }
 }
@@ -171,7 +180,10 @@ fn ranges_are_prefixes_or_have_two_ends() {
     assert_eq!(parsed("scan user/ 10 "), scan(KeyRange::prefix("user/"), Some(10)));
     assert_eq!(parsed("scan \"\""), scan(KeyRange::all(), None));
     assert_eq!(parsed("range a b"), scan(KeyRange::between("a", "b"), None));
-    assert_eq!(parsed(r#"quoted scan "two words" 3"#), scan(KeyRange::prefix("two words"), Some(3)));
+    assert_eq!(
+        parsed(r#"quoted scan "two words" 3"#),
+        scan(KeyRange::prefix("two words"), Some(3))
+    );
     assert_eq!(parsed("count a"), Command::Count { range: KeyRange::prefix("a") });
     let (range, within) = (KeyRange::prefix("a"), Duration::from_secs(2));
     let changes = Command::Changes { range: range.clone(), after: Some(7.into()), within };
@@ -213,8 +225,13 @@ fn commands_without_arguments_take_none_and_flags_need_theirs() {
     }
     let forced = Command::ForceUnlock { name: "a b".into(), token: None };
     assert_eq!(Command::parse(br#"unlock --force "a b""#), Ok(Some(forced)));
-    for line in ["unlock --force", "unlock --force k x", "delete --prefix", r#"delete --prefix """#, "keys a"]
-    {
+    for line in [
+        "unlock --force",
+        "unlock --force k x",
+        "delete --prefix",
+        r#"delete --prefix """#,
+        "keys a",
+    ] {
         assert!(Command::parse(line.as_bytes()).is_err(), "{line}");
     }
     assert_eq!(Command::parse(b" # set a b"), Ok(None));

@@ -1,20 +1,21 @@
 //! A command as a line of bytes.
 //!
-//! Keys and expected values are words without spaces and tabs. A value is the rest of the line after one space or tab, unchanged; it may
-//! be empty. A carriage return at the end belongs to the line break, and a byte order mark at the beginning is ignored. After `quoted`,
-//! a key is a JSON string, as `state` prints it.
+//! Keys and expected values are words without spaces and tabs. A value is the rest of the line
+//! after one space or tab, unchanged; it may be empty. A carriage return at the end belongs to the
+//! line break, and a byte order mark at the beginning is ignored. After `quoted`, a key is a JSON
+//! string, as `state` prints it.
 
 use serde::de::IgnoredAny;
 
 use super::{
-    Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, options_of_redis, or_help,
-    read_list, rows_for, unknown_option,
+    Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, options_of_redis,
+    or_help, read_list, rows_for, unknown_option,
 };
 use crate::command::row::{Kind, Row};
 use crate::command::{Arguments, LOCK_NEEDS_COMMAND, Mistake, text};
 
-pub(in crate::command) const QUOTED: &str =
-    "the form of this command is `quoted COMMAND \"K\" ...`, with K in quotation marks as `state` shows it";
+pub(in crate::command) const QUOTED: &str = "the form of this command is `quoted COMMAND \"K\" \
+                                             ...`, with K in quotation marks as `state` shows it";
 
 /// Only so many bytes at the end of a line are searched for a flag.
 const LONGER_THAN_FLAGS: usize = 64;
@@ -23,7 +24,10 @@ const LONGER_THAN_FLAGS: usize = 64;
 type Rest<'l> = Option<&'l [u8]>;
 
 /// Returns `None` for a blank line, and for a comment.
-pub(in crate::command) fn read_line(line: &[u8], origin: Origin) -> Result<Option<Arguments>, Mistake> {
+pub(in crate::command) fn read_line(
+    line: &[u8],
+    origin: Origin,
+) -> Result<Option<Arguments>, Mistake> {
     let Some(line) = content(line) else { return Ok(None) };
     if line.starts_with(b"[") {
         return read_json_list(line, origin).map(Some);
@@ -35,10 +39,12 @@ pub(in crate::command) fn read_line(line: &[u8], origin: Origin) -> Result<Optio
 
 fn read_json_list(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
     let strings: Vec<String> = serde_json::from_slice(line).map_err(|_| {
-        r#"a line that begins with `[` is a JSON list of strings, such as ["get","a key"]"#.to_owned()
+        r#"a line that begins with `[` is a JSON list of strings, such as ["get","a key"]"#
+            .to_owned()
     })?;
-    let bytes =
-        |word: &String| text::printed(word).filter(|_| origin == Origin::Ctl || !text::has_escape(word));
+    let bytes = |word: &String| {
+        text::printed(word).filter(|_| origin == Origin::Ctl || !text::has_escape(word))
+    };
     let words: Vec<Vec<u8>> = strings.iter().map(bytes).collect::<Option<_>>().ok_or_else(|| {
         r"a string has `\x`, which may be text or an escape: give it as an argument, in a plain line, or as `hex` of `batch`".to_owned()
     })?;
@@ -80,16 +86,22 @@ fn read(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
             return Err(unknown_option(row, b"--help"));
         }
         check_options(&given)?;
-        return if origin == Origin::User { check_text(&given, line).map(|()| given) } else { Ok(given) };
+        return if origin == Origin::User {
+            check_text(&given, line).map(|()| given)
+        } else {
+            Ok(given)
+        };
     }
     if name == b"lock" && !is_quoted {
         return Err(rows[0].mistake(LOCK_NEEDS_COMMAND.to_owned()));
     }
-    let spaces = if rows[0].has_bare_keys { "; in a line, a key with spaces needs `quoted`" } else { "" };
+    let spaces =
+        if rows[0].has_bare_keys { "; in a line, a key with spaces needs `quoted`" } else { "" };
     Err(rows[0].mistake(if is_quoted { QUOTED.into() } else { rows[0].wrong_form() + spaces }))
 }
 
-/// Tells whether the next word can be a flag, without a search for its end: it may be a value of megabytes.
+/// Tells whether the next word can be a flag, without a search for its end: it may be a value of
+/// megabytes.
 fn begins_with_dash(rest: Rest<'_>) -> bool {
     skip_blanks(rest.unwrap_or_default()).starts_with(b"-")
 }
@@ -108,7 +120,8 @@ fn take_leading_flags(row: &Row, rest: &mut Rest<'_>) -> Vec<&'static str> {
 /// Takes a `--` that arguments follow.
 fn take_dashes(rest: &mut Rest<'_>) -> bool {
     let mut ahead = *rest;
-    let is_there = take_word(&mut ahead) == b"--" && !skip_blanks(ahead.unwrap_or_default()).is_empty();
+    let is_there =
+        take_word(&mut ahead) == b"--" && !skip_blanks(ahead.unwrap_or_default()).is_empty();
     if is_there {
         *rest = ahead;
     }
@@ -138,7 +151,9 @@ fn split(row: &Row, mut rest: Rest<'_>, is_quoted: bool) -> Option<Vec<Vec<u8>>>
             Kind::Value => rest.take()?.into(),
             _ if next.is_empty() => break,
             Kind::File | Kind::List => rest.take()?.into(),
-            Kind::Key | Kind::Prefix if is_quoted || !row.has_bare_keys && next.starts_with(b"\"") => {
+            Kind::Key | Kind::Prefix
+                if is_quoted || !row.has_bare_keys && next.starts_with(b"\"") =>
+            {
                 take_string(&mut rest)?
             }
             _ => match take_word(&mut rest) {
@@ -183,13 +198,17 @@ fn check_text(given: &Arguments, line: &[u8]) -> Result<(), Mistake> {
             }
             Kind::Key | Kind::Prefix if matches!(value, [b'"' | b'\'', ..]) && is_bare() => {
                 return Err(row.mistake(format!(
-                    "the quotation mark would be a part of the key, which ends at the first space: begin the line with `quoted {0}` \
-                     for a key in \"\", or put `--` after `{0}`",
+                    "the quotation mark would be a part of the key, which ends at the first \
+                     space: begin the line with `quoted {0}` for a key in \"\", or put `--` after \
+                     `{0}`",
                     row.name()
                 )));
             }
             // Within a whole JSON document, such words are in quotation marks.
-            Kind::Value if row.name() != "batch" && serde_json::from_slice::<IgnoredAny>(value).is_err() => {
+            Kind::Value
+                if row.name() != "batch"
+                    && serde_json::from_slice::<IgnoredAny>(value).is_err() =>
+            {
                 let words: Vec<&[u8]> = words(value).collect();
                 if let Some(option) = words.iter().find(|word| is_whole_option(word)) {
                     return Err(unknown_option(row, option));
@@ -203,19 +222,24 @@ fn check_text(given: &Arguments, line: &[u8]) -> Result<(), Mistake> {
     Ok(())
 }
 
-/// Returns `true` for `--name` and `--name=VALUE`, but not for the end of a string in JSON, such as `--name"}`.
+/// Returns `true` for `--name` and `--name=VALUE`, but not for the end of a string in JSON, such as
+/// `--name"}`.
 fn is_whole_option(word: &[u8]) -> bool {
     let mut name = word.iter().take_while(|byte| **byte != b'=');
     looks_like_option(word) && name.all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
 }
 
-/// Returns a line that is read as exactly these arguments if it comes from this origin. A line for a user is plain text.
+/// Returns a line that is read as exactly these arguments if it comes from this origin. A line for
+/// a user is plain text.
 pub(in crate::command) fn write_line(given: &Arguments, origin: Origin) -> Vec<u8> {
-    let is_plain = |line: &[u8]| str::from_utf8(line).is_ok_and(|line| text::one_line(line) == line);
+    let is_plain =
+        |line: &[u8]| str::from_utf8(line).is_ok_and(|line| text::one_line(line) == line);
     let head = || [given.row.name()].into_iter().chain(given.row.required_flag()).map(Vec::from);
     let flags = || given.flags.iter().copied().map(Vec::from);
     let written = |quotes_keys: bool| {
-        let value = |(kind, value): (Kind, &[u8])| match kind.is_key() && (quotes_keys || value.is_empty()) {
+        let value = |(kind, value): (Kind, &[u8])| match kind.is_key()
+            && (quotes_keys || value.is_empty())
+        {
             true => text::quoted(value).into_bytes(),
             false => value.into(),
         };
@@ -235,6 +259,7 @@ pub(in crate::command) fn write_line(given: &Arguments, origin: Origin) -> Vec<u
     };
     [false, true].into_iter().map(written).find(is_exact).unwrap_or_else(|| {
         let words = head().chain(flags()).chain(["--".into()]).chain(given.values.iter().cloned());
-        format!("[{}]", words.map(|word| text::quoted(&word)).collect::<Vec<_>>().join(",")).into_bytes()
+        format!("[{}]", words.map(|word| text::quoted(&word)).collect::<Vec<_>>().join(","))
+            .into_bytes()
     })
 }

@@ -36,7 +36,8 @@ fn check(row: &'static Row, first: &[u8], others: &[u8]) {
         .filter_map(|(kind, _)| if kind.takes_any_bytes() { data.next() } else { Some(b"7") })
         .collect();
     let needs_dashes = values.iter().any(|value| value.starts_with(b"--") || value == br#""""#);
-    let head = [row.name()].into_iter().chain(row.required_flag()).chain(needs_dashes.then_some("--"));
+    let head =
+        [row.name()].into_iter().chain(row.required_flag()).chain(needs_dashes.then_some("--"));
     let words: Vec<&[u8]> = head.map(str::as_bytes).chain(values.iter().copied()).collect();
     let given = read_words(&words).unwrap_or_else(|why| panic!("{words:?}: {why:?}"));
     assert!(
@@ -51,7 +52,9 @@ fn check(row: &'static Row, first: &[u8], others: &[u8]) {
 #[test]
 fn every_row_gets_spaces_quotes_dashes_and_nothing_at_all() {
     for row in rows() {
-        AWKWARD.iter().for_each(|first| AWKWARD.iter().for_each(|others| check(row, first, others)));
+        AWKWARD
+            .iter()
+            .for_each(|first| AWKWARD.iter().for_each(|others| check(row, first, others)));
     }
 }
 
@@ -105,7 +108,10 @@ fn arguments_give_lines_that_nodes_of_the_last_release_know() {
         (&["set", "k", "EX", "60"], "set k EX 60"),
         (&["set", "k", "from", "-5"], "set k from -5"),
         (&[r#"set k {"run": "ls --all"}"#], r#"set k {"run": "ls --all"}"#),
-        (&[r#"batch [{"set":"k","value":"ls --all ."}]"#], r#"batch [{"set":"k","value":"ls --all ."}]"#),
+        (
+            &[r#"batch [{"set":"k","value":"ls --all ."}]"#],
+            r#"batch [{"set":"k","value":"ls --all ."}]"#,
+        ),
         (&["batch", r#"[{"deleteHex":"ff"}]"#], r#"batch [{"delete":"\\xff"}]"#),
         (&[r#"quoted get "--key""#], "get --key"),
         (&["add", "--no-address", "n4"], "add n4"),
@@ -189,7 +195,8 @@ fn what_can_be_meant_in_two_ways_is_refused() {
         "delete --dry-run --prefix p",
         "\u{feff} delete --prefix --dry-run \"p\" \r",
     ] {
-        let dry_run = Command::DeletePrefix { prefix: "p".into(), saves_copy: true, is_dry_run: true };
+        let dry_run =
+            Command::DeletePrefix { prefix: "p".into(), saves_copy: true, is_dry_run: true };
         assert_eq!(Command::parse(line.as_bytes()), Ok(Some(dry_run)), "{line}");
     }
 }

@@ -1,8 +1,8 @@
 //! A command as separate words. A word is never split, and after `--` none is a flag.
 
 use super::{
-    Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, no_command, options_of_redis,
-    or_help, read_line, rows_for, unknown_option,
+    Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, no_command,
+    options_of_redis, or_help, read_line, rows_for, unknown_option,
 };
 use crate::command::row::{Kind, Row};
 use crate::command::{Arguments, Mistake};
@@ -42,7 +42,9 @@ impl<'w> Sorted<'w> {
             rows.iter().find(|row| row.takes(values.len())),
             values.iter().find(|word| looks_like_option(word)),
         ) {
-            (Some(row), _) => Arguments::new(row, flags, values.into_iter().map(Vec::from).collect()),
+            (Some(row), _) => {
+                Arguments::new(row, flags, values.into_iter().map(Vec::from).collect())
+            }
             (None, Some(option)) => Err(unknown_option(rows[0], option)),
             (None, None) => Err(rows[0].mistake(rows[0].wrong_form())),
         }
@@ -73,24 +75,25 @@ pub(in crate::command) fn read_words(words: &[&[u8]]) -> Result<Arguments, Mista
 fn as_line(words: &[&[u8]]) -> Result<Arguments, Mistake> {
     let line = words.join(&b' ');
     if line.contains(&b'\n') {
-        return Err(
-            "a line cannot hold a line break: give the command, the key and the value as separate arguments"
-                .to_owned()
-                .into(),
-        );
+        return Err("a line cannot hold a line break: give the command, the key and the value as \
+                    separate arguments"
+            .to_owned()
+            .into());
     }
     read_line(&line, Origin::User)?.ok_or_else(|| no_command(&line).into())
 }
 
-/// Allows for what people type: a value of several words, and `'""'` for all keys. Refuses options among the arguments.
+/// Allows for what people type: a value of several words, and `'""'` for all keys. Refuses options
+/// among the arguments.
 fn as_typed(mut sorted: Sorted<'_>) -> Result<Arguments, Mistake> {
     let (row, is_exact, values) = (sorted.rows[0], sorted.exact_from.is_some(), &mut sorted.values);
     let kinds: Vec<Kind> = row.parameters().map(|(kind, _)| kind).collect();
     let last = kinds.last().copied();
     let is_joined = matches!(last, Some(Kind::Value | Kind::List)) && values.len() > kinds.len();
     // One argument for each parameter can begin with a dash, as a random token may.
-    let is_short_option =
-        |word: &[u8]| is_joined && matches!(word, [b'-', letter, ..] if letter.is_ascii_alphabetic());
+    let is_short_option = |word: &[u8]| {
+        is_joined && matches!(word, [b'-', letter, ..] if letter.is_ascii_alphabetic())
+    };
     let mut checked = values.iter().take(sorted.exact_from.unwrap_or(usize::MAX));
     if let Some(option) = checked.find(|word| looks_like_option(word) || is_short_option(word)) {
         return Err(unknown_option(row, option));
@@ -98,15 +101,19 @@ fn as_typed(mut sorted: Sorted<'_>) -> Result<Arguments, Mistake> {
     // A shell splits an unquoted comment of SQL into such words.
     if is_joined && last == Some(Kind::Value) && sorted.exact_from.is_some_and(|place| place > 0) {
         return Err(row.mistake(format!(
-            "the `--` may be a part of the value: give the value as one argument, or put `--` after `{}`",
+            "the `--` may be a part of the value: give the value as one argument, or put `--` \
+             after `{}`",
             row.name()
         )));
     }
     if !is_exact {
-        if let (Some(Kind::Prefix), Some(prefix @ &mut br#""""#)) = (kinds.first(), values.first_mut()) {
+        if let (Some(Kind::Prefix), Some(prefix @ &mut br#""""#)) =
+            (kinds.first(), values.first_mut())
+        {
             *prefix = b"";
         }
-        // A variable for a limit is not set. Elsewhere, leaving an argument out would change what happens.
+        // A variable for a limit is not set. Elsewhere, leaving an argument out would change what
+        // happens.
         while row.only_reads()
             && !last.is_some_and(Kind::takes_the_rest)
             && values.last().is_some_and(|word| word.is_empty())
@@ -119,10 +126,11 @@ fn as_typed(mut sorted: Sorted<'_>) -> Result<Arguments, Mistake> {
     if !is_exact && last == Some(Kind::Value) && ends_like_redis_set(&rest) {
         return Err(options_of_redis(row));
     }
-    let lacks_a_word = last == Some(Kind::List) && rest.iter().any(|word| word.trim_ascii().is_empty());
+    let lacks_a_word =
+        last == Some(Kind::List) && rest.iter().any(|word| word.trim_ascii().is_empty());
     let joined = if lacks_a_word { Vec::new() } else { rest.join(&b' ') };
     let values = values.iter().copied().chain(is_joined.then_some(&joined[..])).collect();
-    let given =
-        Sorted { values, rows: sorted.rows, flags: sorted.flags, exact_from: None }.into_arguments()?;
+    let given = Sorted { values, rows: sorted.rows, flags: sorted.flags, exact_from: None }
+        .into_arguments()?;
     if is_exact { Ok(given) } else { check_options(&given).map(|()| given) }
 }

@@ -32,12 +32,18 @@ impl Undo<'_> {
         };
         let mut oldest = Oldest { end: u64::MAX, path: String::new() };
         for mut copy in copies().filter(|copy| copy.after < until) {
-            let Some((end, _)) = copy.last_revision(until).filter(|(end, _)| *end > after) else { continue };
+            let Some((end, _)) = copy.last_revision(until).filter(|(end, _)| *end > after) else {
+                continue;
+            };
             // A copy of a longer prefix cannot stand for all that was deleted.
             if prefix.starts_with(&copy.prefix) {
                 self.summary.from_copy = true;
             } else if narrower.len() < 3 {
-                narrower.push(format!("`undo {} {} {end}`, ", text::quoted(&copy.prefix), copy.after));
+                narrower.push(format!(
+                    "`undo {} {} {end}`, ",
+                    text::quoted(&copy.prefix),
+                    copy.after
+                ));
             }
             if end < oldest.end {
                 oldest = Oldest { end, path: copy.path };
@@ -50,7 +56,9 @@ impl Undo<'_> {
                 narrower.concat()
             };
             let restart = match status.activity().directory {
-                Some(_) => "; a restart with a larger `historyBytes` reaches back to the last snapshot",
+                Some(_) => {
+                    "; a restart with a larger `historyBytes` reaches back to the last snapshot"
+                }
                 None => "",
             };
             let lack = match status.history_after() {
@@ -58,16 +66,18 @@ impl Undo<'_> {
                 _ => "no longer has all versions of large values among these keys".into(),
             };
             return Err(refused(format!(
-                "the history of this node {lack}, so nothing was changed: try {first}the node at which \
-                 `delete --prefix` ran, or one that has run for longer, or take the keys from a backup (`diskeyval backup export`, and \
-                 for overwritten keys `import --between`){restart}"
+                "the history of this node {lack}, so nothing was changed: try {first}the node at \
+                 which `delete --prefix` ran, or one that has run for longer, or take the keys \
+                 from a backup (`diskeyval backup export`, and for overwritten keys `import \
+                 --between`){restart}"
             )));
         }
         self.require_whole_range(copies().filter(|copy| prefix.starts_with(&copy.prefix)))?;
         copies().try_for_each(|copy| self.restore_copy(copy, &mut seen, &oldest))
     }
 
-    /// Refuses to go on if the range may have other deletions than those of these copies, since their keys would stay absent.
+    /// Refuses to go on if the range may have other deletions than those of these copies, since
+    /// their keys would stay absent.
     fn require_whole_range(&self, copies: impl Iterator<Item = Reader>) -> Result<(), Error> {
         if self.is_forced {
             return Ok(());
@@ -85,11 +95,14 @@ impl Undo<'_> {
         for (after, end) in saved.iter().copied().chain([(self.until, self.until)]) {
             if covered < after && !view.has_no_deletions(covered, after) {
                 let prefix = text::quoted(&self.prefix);
-                let ways =
-                    saved.iter().take(LISTED).map(|(after, end)| format!("`undo {prefix} {after} {end}`, "));
+                let ways = saved
+                    .iter()
+                    .take(LISTED)
+                    .map(|(after, end)| format!("`undo {prefix} {after} {end}`, "));
                 return Err(refused(format!(
-                    "the history of this node is too short, and no safety copy has what was deleted after revision {covered}, so nothing \
-                     was changed: try {}or --force for all that the copies have, and take the other keys from a backup \
+                    "the history of this node is too short, and no safety copy has what was \
+                     deleted after revision {covered}, so nothing was changed: try {}or --force \
+                     for all that the copies have, and take the other keys from a backup \
                      (`diskeyval backup export`)",
                     ways.collect::<String>()
                 )));
@@ -100,13 +113,18 @@ impl Undo<'_> {
     }
 
     /// Refuses to go on if a key may have been set and deleted again, and the node would not know.
-    fn require_later_deletions(&self, view: &View, Oldest { end, path }: &Oldest) -> Result<(), Error> {
+    fn require_later_deletions(
+        &self,
+        view: &View,
+        Oldest { end, path }: &Oldest,
+    ) -> Result<(), Error> {
         if self.is_forced || view.knows_deletions_since(*end) {
             return Ok(());
         }
         Err(refused(format!(
-            "this node has forgotten which keys were deleted after revision {end}, so a revoked key could come back: `import` the lines \
-             that you need of {path}, or add --force to restore all of its keys that are absent"
+            "this node has forgotten which keys were deleted after revision {end}, so a revoked \
+             key could come back: `import` the lines that you need of {path}, or add --force to \
+             restore all of its keys that are absent"
         )))
     }
 
@@ -120,7 +138,10 @@ impl Undo<'_> {
         let (began, mut earlier, mut is_used) = (copy.after, Vec::new(), false);
         let path = copy.path.clone();
         let unreadable = |error| {
-            refused(format!("cannot read {path}: {}; mend or remove that file", io_error_text(&error)))
+            refused(format!(
+                "cannot read {path}: {}; mend or remove that file",
+                io_error_text(&error)
+            ))
         };
         let mut next = copy.next_page(since_1970()).map_err(unreadable)?;
         while let Some(Page { revision, is_open, is_doubtful, pairs, .. }) = next {
@@ -131,18 +152,23 @@ impl Undo<'_> {
             let (view, mut plan, mut bytes) = (self.node.view()?, Vec::new(), 0);
             self.require_later_deletions(&view, oldest)?;
             is_used |= revision > self.after;
-            // The history would not do, since the writes of this command push it out. One deletion of an open page is its own.
+            // The history would not do, since the writes of this command push it out. One deletion
+            // of an open page is its own.
             let keys = Vec::from_iter(pairs.iter().map(|(key, ..)| &key[..]));
             let deletions = view.count_deletions(&keys, revision.saturating_sub(is_open.into()));
             for ((key, offset, lifetime), deletions) in pairs.into_iter().zip(deletions) {
                 let found = view.find(&key);
-                if !key.starts_with(&self.prefix) || saved_again.contains(&key) || seen.contains(&key) {
+                if !key.starts_with(&self.prefix)
+                    || saved_again.contains(&key)
+                    || seen.contains(&key)
+                {
                     continue;
                 } else if revision <= self.after {
                     earlier.extend(found.is_none().then_some(key));
                     continue;
                 } else if revision > self.until {
-                    // This deletion is no part of the mistake. It only shows that the key must not come back.
+                    // This deletion is no part of the mistake. It only shows that the key must not
+                    // come back.
                     if found.is_none() {
                         seen.insert(key.clone());
                         self.fates.insert(key, Fate::WrittenSince);

@@ -1,4 +1,5 @@
-//! Plans an `undo` from the history of watches. The whole plan is made before the first write, which may push that history out.
+//! Plans an `undo` from the history of watches. The whole plan is made before the first write,
+//! which may push that history out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use super::{Fate, Step, Undo};
 use crate::command::history::{replay, replay_all};
 use crate::command::safety_copy::{self, NewPage, Pair, Writer};
 
-/// Writes that each delete so many keys, with no longer pause, count as the batches of one deletion.
+/// Writes that each delete so many keys, with no longer pause, count as the batches of one
+/// deletion.
 const BATCH_KEYS: usize = 64;
 const BATCH_PAUSE: Duration = Duration::from_secs(3);
 
@@ -68,7 +70,8 @@ impl Undo<'_> {
         taken: Option<&Taken>,
     ) -> Option<Step> {
         let key = last.key.clone();
-        // A deletion of many pages takes a while, and a key that was written until its turn gets that value back.
+        // A deletion of many pages takes a while, and a key that was written until its turn gets
+        // that value back.
         let is_deletion = last.value.is_none() && !taken.is_some_and(|taken| taken.excludes(last));
         let is_undone = last.revision <= self.until && (self.overwrites || is_deletion);
         let undone = if is_undone && !self.overwrites { last } else { first };
@@ -80,7 +83,8 @@ impl Undo<'_> {
         };
         // With `--overwrite`, the same value may need its former TTL.
         let fate = if value == last.value && (value.is_none() || !is_undone) {
-            let is_lost = first.revision <= self.until && !is_undone && last.value.is_none() && *has_loss;
+            let is_lost =
+                first.revision <= self.until && !is_undone && last.value.is_none() && *has_loss;
             is_lost.then_some(Fate::WrittenSince)?
         } else if is_undone || lifetime == Lifetime::Leased {
             let unchanged =
@@ -93,7 +97,8 @@ impl Undo<'_> {
         None
     }
 
-    /// The history of one key shows only the batch of that key, so an operator easily names a revision within a deletion.
+    /// The history of one key shows only the batch of that key, so an operator easily names a
+    /// revision within a deletion.
     fn list_earlier_batches(&mut self, view: &View, mut next: u64) -> Result<(), Error> {
         let note = |batches: &mut BTreeMap<u64, Vec<Bytes>>, update: Update| {
             if update.revision <= self.after
@@ -109,7 +114,9 @@ impl Undo<'_> {
             let (Age::About(age) | Age::Over(age)) = self.status.age_of(revision);
             age
         };
-        for (revision, keys) in batches.into_iter().rev().filter(|(_, keys)| keys.len() >= BATCH_KEYS) {
+        for (revision, keys) in
+            batches.into_iter().rev().filter(|(_, keys)| keys.len() >= BATCH_KEYS)
+        {
             // Old ages are less exact.
             if age(revision) > age(next) + age(next) / 16 + BATCH_PAUSE {
                 break;
@@ -121,7 +128,9 @@ impl Undo<'_> {
     }
 
     fn save(&self, plan: &[Step]) -> Result<(), String> {
-        if pairs(plan).map(|(key, value, _)| key.len() + value.len() + size_of::<Update>()).sum::<usize>()
+        if pairs(plan)
+            .map(|(key, value, _)| key.len() + value.len() + size_of::<Update>())
+            .sum::<usize>()
             < SAVED_FROM
         {
             return Ok(());
@@ -137,8 +146,9 @@ impl Undo<'_> {
             self.after,
         )?;
         let pages = plan.chunk_by(|one, other| one.revision == other.revision);
-        let pages =
-            Vec::from_iter(pages.map(|page| NewPage::deleted(page[0].revision, pairs(page).collect())));
+        let pages = Vec::from_iter(
+            pages.map(|page| NewPage::deleted(page[0].revision, pairs(page).collect())),
+        );
         // A part of the plan would later pass for all of it.
         copy.save(&pages).inspect_err(|_| _ = copy.0.remove())
     }

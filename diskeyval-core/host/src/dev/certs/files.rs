@@ -35,22 +35,22 @@ pub struct Files {
     pub key: PathBuf,
 }
 
-/// Issues certificates into a directory, which is created if necessary. The files of the CA are `ca.pem` and
-/// `ca-key.pem`. If they exist, that CA is used, so that a cluster can grow.
+/// Issues certificates into a directory, which is created if necessary. The files of the CA are
+/// `ca.pem` and `ca-key.pem`. If they exist, that CA is used, so that a cluster can grow.
 ///
-/// No file is ever overwritten, and none is written before everything was issued. On Unix, only the owner can
-/// read a key, from the moment at which its file exists. On other systems, choose a directory that others
-/// cannot read.
+/// No file is ever overwritten, and none is written before everything was issued. On Unix, only the
+/// owner can read a key, from the moment at which its file exists. On other systems, choose a
+/// directory that others cannot read.
 ///
 /// # Errors
-/// [`CertsError::Exists`] if one of the files exists, [`CertsError::HalfAuthority`] if only one file of the
-/// CA exists. Each error says what to do.
+/// [`CertsError::Exists`] if one of the files exists, [`CertsError::HalfAuthority`] if only one
+/// file of the CA exists. Each error says what to do.
 pub fn write_new(dir: &Path, nodes: &[NodeId], clients: &[String]) -> Result<Written, CertsError> {
     write(dir, None, nodes, clients, &[])
 }
 
-/// Works like [`write_new`], or with a secret like [`write_from_secret`]. The certificates of the nodes also
-/// get these DNS names or IP addresses ([`Authority::issue_node_for_hosts`]).
+/// Works like [`write_new`], or with a secret like [`write_from_secret`]. The certificates of the
+/// nodes also get these DNS names or IP addresses ([`Authority::issue_node_for_hosts`]).
 ///
 /// # Errors
 /// As these functions; [`CertsError::BadHost`].
@@ -65,8 +65,8 @@ pub fn write_for_hosts(
     write(dir, secret.map(authority_of).transpose()?, nodes, clients, hosts)
 }
 
-/// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and no key of a
-/// CA is written.
+/// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and
+/// no key of a CA is written.
 ///
 /// # Errors
 /// As [`write_new`]; [`CertsError::BadAuthority`] if the secret cannot be used.
@@ -82,9 +82,10 @@ pub fn write_from_secret(
 
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 fn authority_of(secret: &diskeyval_proto::Secret) -> Result<Authority, CertsError> {
-    let derived = crate::net::secret::Secrets::read(secret).and_then(|secrets| secrets.authorities());
-    let (certs, key) =
-        derived.map_err(|error| CertsError::BadAuthority { part: "key", why: error.to_string() })?;
+    let derived =
+        crate::net::secret::Secrets::read(secret).and_then(|secrets| secrets.authorities());
+    let (certs, key) = derived
+        .map_err(|error| CertsError::BadAuthority { part: "key", why: error.to_string() })?;
     Authority::from_pem(&certs, &key)
 }
 
@@ -106,7 +107,9 @@ fn write(
     }
     refuse_collisions(&wanted, &ca_cert, &ca_key)?;
     fs::create_dir_all(dir).map_err(|error| io_error("make the directory", dir, error))?;
-    if let Some(path) = wanted.iter().flat_map(|files| [&files.cert, &files.key]).find(|path| exists(path)) {
+    if let Some(path) =
+        wanted.iter().flat_map(|files| [&files.cert, &files.key]).find(|path| exists(path))
+    {
         return Err(CertsError::Exists { path: path.clone() });
     }
 
@@ -121,8 +124,12 @@ fn write(
             (authority.map_err(|error| in_file(error, &ca_cert, &ca_key))?, false)
         }
         (None, false, false) => (Authority::new("diskeyval CA")?, true),
-        (None, true, false) => return Err(CertsError::HalfAuthority { found: ca_cert, missing: ca_key }),
-        (None, false, true) => return Err(CertsError::HalfAuthority { found: ca_key, missing: ca_cert }),
+        (None, true, false) => {
+            return Err(CertsError::HalfAuthority { found: ca_cert, missing: ca_key });
+        }
+        (None, false, true) => {
+            return Err(CertsError::HalfAuthority { found: ca_key, missing: ca_cert });
+        }
     };
     let issue = |files: &Files| match &files.identity {
         Identity::Node(id) => authority.issue_node_for_hosts(id, hosts),
@@ -145,12 +152,17 @@ fn write(
 
 /// Refuses names that lead to the same file: a node may be called `ca`, `a-key` or `client-a`.
 fn refuse_collisions(wanted: &[Files], ca_cert: &Path, ca_key: &Path) -> Result<(), CertsError> {
-    let mut owners = BTreeMap::from([(ca_cert, "the CA".to_owned()), (ca_key, "the CA".to_owned())]);
+    let mut owners =
+        BTreeMap::from([(ca_cert, "the CA".to_owned()), (ca_key, "the CA".to_owned())]);
     for files in wanted {
         for path in [&files.cert, &files.key] {
             let owner = files.identity.to_string();
             if let Some(other) = owners.insert(path, owner.clone()) {
-                return Err(CertsError::Collision { path: path.clone(), first: other, second: owner });
+                return Err(CertsError::Collision {
+                    path: path.clone(),
+                    first: other,
+                    second: owner,
+                });
             }
         }
     }
@@ -188,8 +200,8 @@ fn write_file(path: &Path, text: &str, readers: Readers) -> Result<(), CertsErro
     options.write(true).create_new(true);
     #[cfg(unix)]
     if readers == Readers::Owner {
-        // The permissions are set when the file is created. If they were set later, others could read it for
-        // a moment.
+        // The permissions are set when the file is created. If they were set later, others could
+        // read it for a moment.
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     }
     #[cfg(not(unix))]

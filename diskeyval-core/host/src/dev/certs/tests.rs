@@ -27,13 +27,17 @@ fn named(pem: &str) -> Identity {
 }
 
 fn policy(ca: &Authority, issued: &Issued, name: &str) -> Result<Policy, ConfigError> {
-    let tls =
-        Tls { cert: issued.cert_pem.clone(), key: issued.key_pem.clone(), ca: ca.cert_pem().to_owned() };
+    let tls = Tls {
+        cert: issued.cert_pem.clone(),
+        key: issued.key_pem.clone(),
+        ca: ca.cert_pem().to_owned(),
+    };
     Policy::from_pem(&tls, &id(name))
 }
 
 fn extended_usages(pem: &str) -> Vec<String> {
-    let found = parsed(pem).tbs_certificate().get_extension::<ExtendedKeyUsage>().expect("readable");
+    let found =
+        parsed(pem).tbs_certificate().get_extension::<ExtendedKeyUsage>().expect("readable");
     found.expect("present").1.0.iter().map(ToString::to_string).collect()
 }
 
@@ -100,7 +104,10 @@ fn the_subject_of_a_ca_with_a_long_name_has_64_characters() {
     let ca = Authority::new(&"é".repeat(MAX_CA_NAME)).expect("a CA");
     let subject = parsed(ca.cert_pem()).tbs_certificate().subject().to_string();
     assert_eq!(subject.chars().count(), "CN=".len() + MAX_CA_NAME, "{subject}");
-    assert!(matches!(Authority::new(&"é".repeat(MAX_CA_NAME + 1)), Err(CertsError::BadName { .. })));
+    assert!(matches!(
+        Authority::new(&"é".repeat(MAX_CA_NAME + 1)),
+        Err(CertsError::BadName { .. })
+    ));
 }
 
 #[test]
@@ -116,7 +123,8 @@ fn a_ca_is_loaded_from_its_files() {
     let tbs = parsed(ca.cert_pem());
     let own = tbs.tbs_certificate().get_extension::<SubjectKeyIdentifier>().expect("readable");
     let leaf = parsed(&new.cert_pem);
-    let wanted = leaf.tbs_certificate().get_extension::<AuthorityKeyIdentifier>().expect("readable");
+    let wanted =
+        leaf.tbs_certificate().get_extension::<AuthorityKeyIdentifier>().expect("readable");
     assert_eq!(wanted.and_then(|(_, id)| id.key_identifier), own.map(|(_, id)| id.0));
 }
 
@@ -188,9 +196,11 @@ fn certificates_expire_with_their_ca_at_the_latest() {
 #[test]
 fn files_are_written_and_a_cluster_can_grow() {
     let dir = tempdir().expect("a directory");
-    let first = write_new(&dir.path().join("deep"), &[id("a"), id("b")], &["ops".to_owned()]).expect("files");
+    let first = write_new(&dir.path().join("deep"), &[id("a"), id("b")], &["ops".to_owned()])
+        .expect("files");
     assert!(first.new_ca);
-    let names: Vec<_> = first.issued.iter().map(|files| files.cert.file_name().expect("a name")).collect();
+    let names: Vec<_> =
+        first.issued.iter().map(|files| files.cert.file_name().expect("a name")).collect();
     assert_eq!(names, ["a.pem", "b.pem", "client-ops.pem"]);
     let ca = read(&dir, "deep/ca.pem");
 
@@ -223,7 +233,10 @@ fn existing_files_are_not_overwritten_and_no_partial_set_is_written() {
         let dir = tempdir().expect("a directory");
         fs::write(dir.path().join(existing), "mine").expect("a file");
         let error = write_new(dir.path(), &[id("a"), id("b")], &[]).expect_err("it is there");
-        assert!(matches!(&error, CertsError::Exists { path } if path.ends_with(existing)), "{error}");
+        assert!(
+            matches!(&error, CertsError::Exists { path } if path.ends_with(existing)),
+            "{error}"
+        );
         assert!(error.to_string().contains("move it away"));
         assert_eq!(read(&dir, existing), "mine");
         assert_eq!(fs::read_dir(&dir).expect("a directory").count(), 1);
@@ -238,7 +251,9 @@ fn half_a_ca_is_an_error() {
         let gone = if kept == "ca.pem" { "ca-key.pem" } else { "ca.pem" };
         fs::remove_file(dir.path().join(gone)).expect("a file");
         let error = write_new(dir.path(), &[id("a")], &[]).expect_err("half a CA");
-        assert!(matches!(&error, CertsError::HalfAuthority { missing, .. } if missing.ends_with(gone)));
+        assert!(
+            matches!(&error, CertsError::HalfAuthority { missing, .. } if missing.ends_with(gone))
+        );
         assert_eq!(fs::read_dir(&dir).expect("a directory").count(), 1);
     }
 }
@@ -284,8 +299,11 @@ fn host_names_are_verified_by_clients_and_do_not_change_the_identity() {
     let (_, der) = pem::certificates(&issued.cert_pem).expect("PEM").remove(0);
     assert_eq!(named(&issued.cert_pem), Identity::Node(id.clone()));
     let parsed = ParsedCertificate::try_from(&der).expect("a certificate");
-    let is_for = |host| verify_server_name(&parsed, &ServerName::try_from(host).expect("a host")).is_ok();
-    assert!(["n1", "a.example.com", "10.0.0.4", "::1"].into_iter().all(is_for) && !is_for("10.0.0.5"));
+    let is_for =
+        |host| verify_server_name(&parsed, &ServerName::try_from(host).expect("a host")).is_ok();
+    assert!(
+        ["n1", "a.example.com", "10.0.0.4", "::1"].into_iter().all(is_for) && !is_for("10.0.0.5")
+    );
     for host in ["", "a b", "example.com:6379"] {
         assert!(
             matches!(ca.issue_node_for_hosts(&id, &[host.into()]), Err(CertsError::BadHost { .. })),

@@ -28,7 +28,8 @@ impl Scratch {
 
     /// Returns the names of all files except for the lock.
     fn names(&self) -> Vec<String> {
-        let entries = fs::read_dir(&self.0).expect("a directory").map(|entry| entry.expect("an entry"));
+        let entries =
+            fs::read_dir(&self.0).expect("a directory").map(|entry| entry.expect("an entry"));
         let mut names: Vec<_> = entries
             .map(|entry| entry.file_name().into_string().expect("text"))
             .filter(|name| name != "lock")
@@ -104,7 +105,8 @@ fn other_users_cannot_read_the_files() {
 
     // An earlier version let others read it. The mode of the directory may have been chosen.
     let set = |name: &str, mode| {
-        fs::set_permissions(dir.0.path().join(name), fs::Permissions::from_mode(mode)).expect("our own");
+        fs::set_permissions(dir.0.path().join(name), fs::Permissions::from_mode(mode))
+            .expect("our own");
     };
     fs::write(dir.0.path().join("n1/data/aside-1-x"), "old").expect("written");
     for (name, mode) in [("n1/data", 0o750), (&*name, 0o644), ("n1/data/aside-1-x", 0o644)] {
@@ -172,7 +174,10 @@ fn the_parts_of_a_write_are_written_in_order() {
         }
     }
     assert_eq!(files.perform(DiskOp::Write { file: SEGMENT, at: 7, parts }), DONE);
-    assert!(files.perform(read(SEGMENT, 7, whole.len())) == Ok(DiskDone::Read(whole)), "byte for byte");
+    assert!(
+        files.perform(read(SEGMENT, 7, whole.len())) == Ok(DiskDone::Read(whole)),
+        "byte for byte"
+    );
 }
 
 #[test]
@@ -182,7 +187,9 @@ fn a_new_file_is_zeros_with_all_its_blocks() {
     let size = (1 << 20) + 4097;
     assert_eq!(files.perform(create(SEGMENT, size)), DONE);
     assert_eq!(dir.names(), ["wal-0000000000000001"]);
-    let Ok(DiskDone::Read(found)) = files.perform(read(SEGMENT, 0, usize::MAX)) else { panic!("bytes") };
+    let Ok(DiskDone::Read(found)) = files.perform(read(SEGMENT, 0, usize::MAX)) else {
+        panic!("bytes")
+    };
     assert!(found.len() as u64 == size && found.iter().all(|byte| *byte == 0));
     #[cfg(unix)]
     {
@@ -224,7 +231,11 @@ fn a_removed_file_can_be_created_again() {
     assert_eq!(files.perform(create(SEGMENT, 3)), DONE);
     assert_eq!(files.perform(write(SEGMENT, 0, &[b"abc"])), DONE);
     assert_eq!(files.perform(DiskOp::Remove { file: SEGMENT }), DONE);
-    assert_eq!(files.perform(read(SEGMENT, 0, 3)), Err(DiskError::Missing), "not by a handle either");
+    assert_eq!(
+        files.perform(read(SEGMENT, 0, 3)),
+        Err(DiskError::Missing),
+        "not by a handle either"
+    );
     assert_eq!(files.perform(create(SEGMENT, 2)), DONE);
     assert_eq!(files.perform(read(SEGMENT, 0, 3)), bytes(b"\0\0"));
 }
@@ -281,7 +292,11 @@ fn files_are_reopened_when_needed() {
             DONE
         );
     }
-    assert_eq!(files.open_files(), usize::try_from(count).expect("few"), "what is not durable stays open");
+    assert_eq!(
+        files.open_files(),
+        usize::try_from(count).expect("few"),
+        "what is not durable stays open"
+    );
     for number in 1..=count {
         assert_eq!(files.perform(DiskOp::Sync { file: FileName::Segment(number) }), DONE);
     }
@@ -329,8 +344,12 @@ fn a_directory_is_locked_and_the_error_names_its_user() {
     let refused = Directory::open(dir.text()).expect_err("in use");
     let StartError::DirectoryInUse { path, holder } = &refused else { panic!("{refused:?}") };
     assert_eq!(path, dir.0.path());
-    assert!(format!("{refused:?}").ends_with("give each its own directory"), "`main` prints the remedy");
-    // The locks of Windows also forbid reading the process id through another handle. Those of Wine do not.
+    assert!(
+        format!("{refused:?}").ends_with("give each its own directory"),
+        "`main` prints the remedy"
+    );
+    // The locks of Windows also forbid reading the process id through another handle. Those of Wine
+    // do not.
     if cfg!(not(windows)) || holder.is_some() {
         assert_eq!(*holder, Some(std::process::id()));
         assert!(refused.to_string().contains("in use by process"), "{refused}");
@@ -352,7 +371,8 @@ fn a_directory_stays_locked_without_its_lock_file() {
 
     let mut files = Files::new(held);
     files.perform(DiskOp::Create { file: SEGMENT, size: 8 }).expect("room");
-    let as_older_release = File::open(dir.0.path().join("lock")).expect("it is restored").try_lock();
+    let as_older_release =
+        File::open(dir.0.path().join("lock")).expect("it is restored").try_lock();
     assert!(matches!(as_older_release, Err(fs::TryLockError::WouldBlock)));
     drop(files);
     Directory::open(dir.text()).expect("free again");
@@ -373,7 +393,9 @@ fn no_operation_follows_a_path_to_another_directory() {
         fs::write(other.0.path().join(file.to_string()), "precious").expect("a file");
     }
     let before = other.names();
-    fs::remove_file(&path).and_then(|()| std::os::unix::fs::symlink(other.text(), &path)).expect("a link");
+    fs::remove_file(&path)
+        .and_then(|()| std::os::unix::fs::symlink(other.text(), &path))
+        .expect("a link");
 
     for what in [
         DiskOp::Remove { file: removed },
@@ -382,7 +404,10 @@ fn no_operation_follows_a_path_to_another_directory() {
     ] {
         files.perform(what).expect("it goes on");
     }
-    assert_eq!((listed(&mut files), own.names().len(), other.names()), (vec![(created, 4)], 2, before));
+    assert_eq!(
+        (listed(&mut files), own.names().len(), other.names()),
+        (vec![(created, 4)], 2, before)
+    );
     assert_eq!(fs::read(path.join(created.to_string())).expect("a file"), b"precious");
 }
 
@@ -405,7 +430,10 @@ fn an_error_names_a_file_in_place_of_the_directory() {
         let refused = Directory::open(path.to_str().expect("text")).expect_err("no directory");
         assert!(matches!(refused, StartError::Directory { .. }), "{refused:?}");
         let text = refused.to_string();
-        assert!(text.contains(path.to_str().expect("text")) && text.contains("something else"), "{text}");
+        assert!(
+            text.contains(path.to_str().expect("text")) && text.contains("something else"),
+            "{text}"
+        );
     }
 }
 
@@ -443,8 +471,8 @@ impl Mounted {
     /// Returns `None`, with a note, if this process is not allowed to mount.
     fn new(options: &std::ffi::CStr) -> Option<Mounted> {
         let dir = Scratch::new();
-        // Not by the program `mount`: a child process would keep the files of other tests open until it has
-        // started.
+        // Not by the program `mount`: a child process would keep the files of other tests open
+        // until it has started.
         if rustix::mount::mount(
             "diskeyval-test",
             dir.text(),
@@ -511,7 +539,10 @@ fn too_many_open_files_are_not_reported_as_a_full_disk() {
         assert_eq!(is_full(&error), full, "{errno}");
         let remedy = too_many_open(&error);
         assert_eq!(remedy.is_some(), open.is_some(), "{errno}");
-        assert!(remedy.unwrap_or_default().contains(open.unwrap_or_default()), "{errno}: {remedy:?}");
+        assert!(
+            remedy.unwrap_or_default().contains(open.unwrap_or_default()),
+            "{errno}: {remedy:?}"
+        );
     }
 }
 
@@ -521,7 +552,9 @@ fn too_many_open_files_are_not_reported_as_a_full_disk() {
 fn a_file_that_is_removed_while_open_is_restored() {
     let scratch = Scratch::new();
     let mut files = scratch.files();
-    for op in [create(SEGMENT, 8192), write(SEGMENT, 4096, &[b"kept"]), DiskOp::Sync { file: SEGMENT }] {
+    for op in
+        [create(SEGMENT, 8192), write(SEGMENT, 4096, &[b"kept"]), DiskOp::Sync { file: SEGMENT }]
+    {
         files.perform(op).expect("it works");
     }
     fs::remove_file(scratch.0.path().join(SEGMENT.to_string())).expect("it is there");
@@ -547,7 +580,9 @@ impl Running {
         let parent = Scratch::new();
         let data = parent.0.path().join("data");
         let mut files = Files::new(Directory::open(data.to_str().expect("text")).expect("free"));
-        for op in [create(FileName::Superblock, 8), create(SEGMENT, 8), write(SEGMENT, 0, &[b"kept"])] {
+        for op in
+            [create(FileName::Superblock, 8), create(SEGMENT, 8), write(SEGMENT, 0, &[b"kept"])]
+        {
             files.perform(op).expect("it works");
         }
         Running { files, data, _parent: parent }
@@ -560,7 +595,8 @@ impl Running {
     }
 
     fn names(&self) -> Vec<String> {
-        let mut names = OpenDirectory::open(&self.data).and_then(|data| data.names()).expect("a directory");
+        let mut names =
+            OpenDirectory::open(&self.data).and_then(|data| data.names()).expect("a directory");
         names.sort();
         names
     }
@@ -594,7 +630,9 @@ fn a_log_of_many_segments_survives_the_removal_of_its_directory() {
         assert_eq!(node.files.perform(create(FileName::Segment(number), 8)), DONE);
     }
     let before = node.names();
-    fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+    fs::remove_dir_all(&node.data)
+        .and_then(|()| fs::create_dir(&node.data))
+        .expect("a new directory");
     assert_eq!(node.location(), Location::AtItsPath);
     assert_eq!(node.names(), before);
 }
@@ -617,7 +655,9 @@ fn a_new_file_and_the_end_of_the_node_find_a_recreated_directory_at_once() {
     for ends in [false, true] {
         let mut node = Running::new();
         node.location();
-        fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+        fs::remove_dir_all(&node.data)
+            .and_then(|()| fs::create_dir(&node.data))
+            .expect("a new directory");
         assert_eq!(node.files.perform(write(SEGMENT, 4, &[b" too"])), DONE);
         if ends {
             drop(node.files);
@@ -633,7 +673,9 @@ fn a_new_file_and_the_end_of_the_node_find_a_recreated_directory_at_once() {
 fn a_recreated_directory_with_other_data_is_left_alone() {
     for name in ["superblock", "snapshot-0000000000000007", "restoring"] {
         let mut node = Running::new();
-        fs::remove_dir_all(&node.data).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+        fs::remove_dir_all(&node.data)
+            .and_then(|()| fs::create_dir(&node.data))
+            .expect("a new directory");
         fs::write(node.data.join(name), "other").expect("a file");
         assert_eq!(node.location(), Location::Removed);
         assert_eq!(node.names(), [name]);
@@ -656,7 +698,9 @@ fn a_recreated_directory_that_another_process_has_locked_is_left_alone() {
 fn a_renamed_directory_is_never_left() {
     let mut node = Running::new();
     let renamed = node.data.with_file_name("renamed");
-    fs::rename(&node.data, &renamed).and_then(|()| fs::create_dir(&node.data)).expect("a new directory");
+    fs::rename(&node.data, &renamed)
+        .and_then(|()| fs::create_dir(&node.data))
+        .expect("a new directory");
     for name in ["lock".into(), SEGMENT.to_string()] {
         fs::remove_file(renamed.join(name)).expect("it is there");
     }

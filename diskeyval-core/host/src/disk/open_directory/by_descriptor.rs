@@ -8,7 +8,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rustix::fs::{
-    AtFlags, Dir, FileType, Mode, OFlags, accessat, fstatvfs, mkdirat, openat, renameat, statat, unlinkat,
+    AtFlags, Dir, FileType, Mode, OFlags, accessat, fstatvfs, mkdirat, openat, renameat, statat,
+    unlinkat,
 };
 use rustix::io::Errno;
 
@@ -55,7 +56,8 @@ impl OpenDirectory {
         }
     }
 
-    /// Locks the directory until the result is dropped. Returns `None` if its file system cannot do that.
+    /// Locks the directory until the result is dropped. Returns `None` if its file system cannot do
+    /// that.
     ///
     /// # Errors
     /// [`ErrorKind::WouldBlock`] if the directory is locked already.
@@ -82,7 +84,8 @@ impl OpenDirectory {
             Access::Replace => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
             Access::CreateNew => OFlags::RDWR | OFlags::CREATE | OFlags::EXCL,
         };
-        let open = || openat(self.descriptor(), name, flags | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR);
+        let open =
+            || openat(self.descriptor(), name, flags | OFlags::CLOEXEC, Mode::RUSR | Mode::WUSR);
         Ok(rustix::io::retry_on_intr(open)?.into())
     }
 
@@ -128,13 +131,15 @@ impl OpenDirectory {
         Ok(unlinkat(self.descriptor(), name, AtFlags::empty())?)
     }
 
-    /// Makes the creation and removal of files durable. Some file systems (shared folders of virtual
-    /// machines, and some in user space) do not support that, and their error does not mention it.
+    /// Makes the creation and removal of files durable. Some file systems (shared folders of
+    /// virtual machines, and some in user space) do not support that, and their error does not
+    /// mention it.
     pub(crate) fn sync(&self) -> io::Result<()> {
         self.descriptor().sync_all().map_err(|error| match error.kind() {
             ErrorKind::InvalidInput | ErrorKind::Unsupported => {
                 let why = format!(
-                    "this file system cannot fsync a directory, so a crash could lose files ({error})"
+                    "this file system cannot fsync a directory, so a crash could lose files \
+                     ({error})"
                 );
                 io::Error::new(ErrorKind::Unsupported, why)
             }

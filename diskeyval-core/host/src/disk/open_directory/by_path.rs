@@ -74,7 +74,8 @@ impl OpenDirectory {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             found => found?,
         };
-        let written_at = found.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        let written_at =
+            found.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         Ok(Some(Entry { is_file: found.is_file(), size: found.len(), written_at }))
     }
 

@@ -11,12 +11,14 @@ use super::{field, limit_in, machine_memory, read, resource_limit, tightest_cgro
 /// The time between two measurements. They cause no turn of their own.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// A search for the tightest cgroup reads several files, so only one in this many measurements begins with one.
+/// A search for the tightest cgroup reads several files, so only one in this many measurements
+/// begins with one.
 const MEASUREMENTS_PER_SEARCH: u8 = 4;
 
 static IS_DEDICATED: AtomicBool = AtomicBool::new(false);
 
-/// Declares that this process runs one node and nothing else. Then `memoryBytes` is a limit of the process, and not only a share.
+/// Declares that this process runs one node and nothing else. Then `memoryBytes` is a limit of the
+/// process, and not only a share.
 pub fn dedicate_process() {
     IS_DEDICATED.store(true, Ordering::Relaxed);
 }
@@ -31,7 +33,8 @@ pub(crate) struct MemoryGauge {
     fixed_limit: u64,
     /// The configured `memoryBytes`, if the process runs nothing but the node.
     own_limit: Option<u64>,
-    /// The file with the tightest limit of a cgroup. A platform may set or change limits while the process runs.
+    /// The file with the tightest limit of a cgroup. A platform may set or change limits while the
+    /// process runs.
     cgroup: Option<PathBuf>,
     /// The limit of the process that the last search has found.
     found_limit: Option<u64>,
@@ -40,7 +43,8 @@ pub(crate) struct MemoryGauge {
 }
 
 impl MemoryGauge {
-    /// Returns a gauge for a node with this `memoryBytes`, if the system tells its memory. `is_configured`: the user has set it.
+    /// Returns a gauge for a node with this `memoryBytes`, if the system tells its memory.
+    /// `is_configured`: the user has set it.
     pub(crate) fn new(memory_bytes: usize, is_configured: bool) -> Option<MemoryGauge> {
         let machine_bytes = machine_memory(read)?;
         let is_own_limit = is_configured && IS_DEDICATED.load(Ordering::Relaxed);
@@ -75,9 +79,13 @@ impl MemoryGauge {
     }
 
     #[cold]
-    fn measure(&mut self, read: impl Fn(&Path) -> Option<String>) -> Option<(Option<usize>, MemoryUsage)> {
+    fn measure(
+        &mut self,
+        read: impl Fn(&Path) -> Option<String>,
+    ) -> Option<(Option<usize>, MemoryUsage)> {
         let status = read(Path::new("/proc/self/status"))?;
-        let resident = field(&status, "RssAnon:").or_else(|| field(&status, "VmRSS:"))?.saturating_mul(1024);
+        let resident =
+            field(&status, "RssAnon:").or_else(|| field(&status, "VmRSS:"))?.saturating_mul(1024);
         let new_limit = if self.until_search == 0 { self.search_cgroups(&read) } else { None };
         self.until_search -= 1;
         let cgroup = self.cgroup.as_deref().and_then(|file| cgroup_usage(file, &read));
@@ -95,9 +103,11 @@ impl MemoryGauge {
     fn search_cgroups(&mut self, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
         self.until_search = MEASUREMENTS_PER_SEARCH;
         let tightest = tightest_cgroup(read).filter(|(limit, _)| *limit < self.machine_bytes);
-        let found = tightest.as_ref().map_or(self.fixed_limit, |(limit, _)| self.fixed_limit.min(*limit));
+        let found =
+            tightest.as_ref().map_or(self.fixed_limit, |(limit, _)| self.fixed_limit.min(*limit));
         self.cgroup = tightest.map(|(_, file)| file);
-        // A file that cannot be read for a moment looks like no limit. So a higher limit has to be found twice.
+        // A file that cannot be read for a moment looks like no limit. So a higher limit has to be
+        // found twice.
         let limit = self.found_limit.replace(found).map_or(found, |previous| previous.min(found));
         (self.reported_limit.replace(limit) != Some(limit)).then_some(limit)
     }
@@ -110,7 +120,8 @@ fn cgroup_usage(limit: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<
         false => ("memory.current", &["active_file ", "inactive_file ", "slab_reclaimable "][..]),
     };
     let number = |file: &Path| read(file)?.trim().parse::<u64>().ok();
-    let (used, stat) = (number(&limit.with_file_name(used))?, read(&limit.with_file_name("memory.stat"))?);
+    let (used, stat) =
+        (number(&limit.with_file_name(used))?, read(&limit.with_file_name("memory.stat"))?);
     Some((
         caches.iter().filter_map(|name| field(&stat, name)).fold(used, u64::saturating_sub),
         limit_in(limit, &read)?,
@@ -134,11 +145,13 @@ mod tests {
         ];
         let measure = |limit, cgroup: Option<&str>| {
             let cgroup = cgroup.map(PathBuf::from);
-            let mut gauge = MemoryGauge { cgroup, until_search: 1, ..MemoryGauge::of_machine(limit) };
+            let mut gauge =
+                MemoryGauge { cgroup, until_search: 1, ..MemoryGauge::of_machine(limit) };
             let usage = gauge.measure(|path| {
                 files.iter().find(|(name, _)| path == *name).map(|(_, text)| (*text).to_owned())
             });
-            usage.map(|(_, usage)| (usage.resident_bytes, usage.cgroup_bytes, usage.available_bytes))
+            usage
+                .map(|(_, usage)| (usage.resident_bytes, usage.cgroup_bytes, usage.available_bytes))
         };
         for cgroup in ["/1/memory.limit_in_bytes", "/2/memory.max"] {
             assert_eq!(measure(1 << 20, Some(cgroup)), Some((2048, Some(4000), 5000)));

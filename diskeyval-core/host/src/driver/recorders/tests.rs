@@ -23,7 +23,9 @@ impl io::Write for Disk {
 
 fn recording_to(disk: Disk) -> Recorders {
     let mut recorders = Recorders::none(settings().node_id().clone());
-    recorders.record_to(FullRecorder::new(&settings(), &Seed::from_u64(1)).0, disk).expect("a thread");
+    recorders
+        .record_to(FullRecorder::new(&settings(), &Seed::from_u64(1)).0, disk)
+        .expect("a thread");
     recorders
 }
 
@@ -31,7 +33,8 @@ fn receive(recorders: &mut Recorders, bytes: usize) {
     recorders
         .begin(Instant::ZERO, None)
         .input(&Input::Received { conn: ConnId(1), bytes: vec![0; bytes].into() });
-    let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+    let settings =
+        Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
     recorders.after_turn(&Engine::open(settings, Seed::from_u64(1)), true);
 }
 
@@ -63,16 +66,21 @@ fn a_full_disk_ends_the_recording() {
 fn a_node_keeps_five_flight_recordings_at_least_an_hour_apart_and_leaves_other_files() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("n1-mine.flight"), "").expect("a file");
-    let recorder = FlightRecorder::new(&settings(), &Seed::from_u64(1), Instant::ZERO).expect("the default");
+    let recorder =
+        FlightRecorder::new(&settings(), &Seed::from_u64(1), Instant::ZERO).expect("the default");
     let directory = OpenDirectory::open(dir.path()).expect("a directory");
     let written = (0..=14).map(|half_hours| {
-        let recording =
-            recorder.recording("a test", Instant::ZERO, Duration::from_secs(86_400 + half_hours * 1800));
+        let recording = recorder.recording(
+            "a test",
+            Instant::ZERO,
+            Duration::from_secs(86_400 + half_hours * 1800),
+        );
         save_flight_file(&directory, &recording).expect("it is written").is_some()
     });
     assert!(written.eq((0..=14).map(|half_hours| half_hours % 2 == 0)));
-    let names =
-        fs::read_dir(dir.path()).expect("a directory").map(|entry| entry.expect("an entry").file_name());
+    let names = fs::read_dir(dir.path())
+        .expect("a directory")
+        .map(|entry| entry.expect("an entry").file_name());
     let mut names: Vec<String> = names.map(|name| name.into_string().expect("text")).collect();
     names.sort();
     let own = (3..=7).map(|hour| format!("n1-19700102T0{hour}0000Z.flight"));
@@ -92,7 +100,8 @@ fn a_halt_or_a_stop_leaves_a_flight_recording_in_a_directory_that_was_opened() {
         let locked = Directory::open(path).expect("free");
         let config = Config::new("n1").expect("a name").persist(path).bootstrap();
         let mut recorders =
-            Recorders::open(&config, &settings(), &Seed::from_u64(1), Some(&locked)).expect("no file");
+            Recorders::open(&config, &settings(), &Seed::from_u64(1), Some(&locked))
+                .expect("no file");
         assert!(recorders.finish(&end, is_open).0.recv().is_err(), "the threads end");
         let read = |entry: io::Result<fs::DirEntry>| {
             FlightRecording::from_bytes(&fs::read(entry.ok()?.path()).ok()?).ok()

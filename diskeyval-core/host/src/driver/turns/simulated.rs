@@ -1,4 +1,5 @@
-//! What the simulator needs of [`Turns`] beyond what an adapter does: its engine, copies and hashes.
+//! What the simulator needs of [`Turns`] beyond what an adapter does: its engine, copies and
+//! hashes.
 
 use std::hash::{Hash, Hasher};
 
@@ -25,11 +26,13 @@ impl<R> Turns<R> {
         &mut self.engine
     }
 
-    /// Returns a copy between two turns, with its own clock. It remembers nothing that only goes to a log.
+    /// Returns a copy between two turns, with its own clock. It remembers nothing that only goes to
+    /// a log.
     pub(crate) fn copy(&self, time: TimeSource, copy_reply: fn(&R) -> R) -> Turns<R> {
         let waiting = self.tickets.waiting.iter();
-        let waiting = waiting
-            .map(|(ticket, one)| (*ticket, super::Outstanding { reply: copy_reply(&one.reply), ..*one }));
+        let waiting = waiting.map(|(ticket, one)| {
+            (*ticket, super::Outstanding { reply: copy_reply(&one.reply), ..*one })
+        });
         Turns {
             node: self.node.clone(),
             engine: match &self.engine {
@@ -62,7 +65,8 @@ impl<R> Turns<R> {
             Driven::Node(engine) => engine.hash(state),
             Driven::Client(engine) => engine.hash(state),
         }
-        let waiting = self.tickets.waiting.iter().map(|(ticket, one)| (*ticket, ticket_of(&one.reply)));
+        let waiting =
+            self.tickets.waiting.iter().map(|(ticket, one)| (*ticket, ticket_of(&one.reply)));
         let mut waiting: Vec<_> = waiting.collect();
         waiting.sort_unstable();
         (self.opening, self.stop_by, self.resume_at, self.tickets.last, waiting).hash(state);

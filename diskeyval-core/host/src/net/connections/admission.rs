@@ -16,18 +16,20 @@ use crate::net::io::Io;
 /// The most connections that a turn accepts.
 const IN_A_TURN: usize = 16;
 
-/// The pause after the operating system had no resources for a connection. A retry at once would fail again.
+/// The pause after the operating system had no resources for a connection. A retry at once would
+/// fail again.
 const BACKOFF: Duration = Duration::from_millis(100);
 
 pub(super) struct Admission {
     pub(super) counters: InboundConnections,
     pub(super) handshakes: Handshakes,
     errors: AcceptErrors,
-    /// The last connection whose file descriptor belongs to the reserve. The handshake that gave way has left
-    /// a lower number free, so the number of the next connection does not show the shortage.
+    /// The last connection whose file descriptor belongs to the reserve. The handshake that gave
+    /// way has left a lower number free, so the number of the next connection does not show the
+    /// shortage.
     in_reserve: Option<ConnId>,
-    /// When to accept again, if connections were left waiting. The listener does not announce them a second
-    /// time.
+    /// When to accept again, if connections were left waiting. The listener does not announce them
+    /// a second time.
     pub(super) resumes_at: Option<Instant>,
 }
 
@@ -49,7 +51,8 @@ impl Connections {
         self.admission.handshakes.count()
     }
 
-    /// Accepts the waiting connections. Heartbeats and timers cause the turns that find stale handshakes.
+    /// Accepts the waiting connections. Heartbeats and timers cause the turns that find stale
+    /// handshakes.
     pub(super) fn accept(&mut self, io: &mut dyn Io) {
         if self.admission.resumes_at.is_some_and(|at| self.now < at) {
             return;
@@ -73,7 +76,9 @@ impl Connections {
                 }
                 Some(Err(error)) => match error.kind() {
                     // The peer has already closed the connection.
-                    ErrorKind::Interrupted | ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset => {}
+                    ErrorKind::Interrupted
+                    | ErrorKind::ConnectionAborted
+                    | ErrorKind::ConnectionReset => {}
                     _ => {
                         self.admission.errors.tell(&error);
                         self.admission.resumes_at = Some(self.now + BACKOFF);
@@ -96,18 +101,21 @@ impl Connections {
         {
             return self.admission.counters.lacks_files(remote, error);
         }
-        let inbound = self.table.iter().filter(|(_, connection)| connection.origin == Origin::Accepted);
+        let inbound =
+            self.table.iter().filter(|(_, connection)| connection.origin == Origin::Accepted);
         let mut present = inbound.clone().count();
         if present >= self.admission.counters.max_connections() {
-            let closing = inbound.filter(|(_, connection)| matches!(connection.stage, Stage::Closing));
+            let closing =
+                inbound.filter(|(_, connection)| matches!(connection.stage, Stage::Closing));
             if let Some(oldest) = closing.map(|(conn, _)| *conn).min() {
                 self.remove(io, oldest);
                 present -= 1;
             }
         }
         if self.admission.counters.lets_in(remote, present) {
-            let refusal_of_clients =
-                check_file_limit(&stream, ConnectionKind::Program).err().map(|error| io_error_text(&error));
+            let refusal_of_clients = check_file_limit(&stream, ConnectionKind::Program)
+                .err()
+                .map(|error| io_error_text(&error));
             let stage = Stage::Handshake { has_begun: false, refusal_of_clients };
             let conn = self.insert(Origin::Accepted, Some(remote), stage, self.handshake_timeout);
             self.admission.handshakes.begin(conn, self.now);
@@ -119,8 +127,14 @@ impl Connections {
     }
 
     /// Removes a connection in the handshake. Returns `false` if none is given.
-    fn cut_stranger(&mut self, io: &mut dyn Io, conn: Option<ConnId>, newcomer: SocketAddr) -> bool {
-        let Some(Connection { remote: Some(remote), .. }) = conn.and_then(|conn| self.remove(io, conn))
+    fn cut_stranger(
+        &mut self,
+        io: &mut dyn Io,
+        conn: Option<ConnId>,
+        newcomer: SocketAddr,
+    ) -> bool {
+        let Some(Connection { remote: Some(remote), .. }) =
+            conn.and_then(|conn| self.remove(io, conn))
         else {
             return false;
         };

@@ -1,5 +1,5 @@
-//! Outbound connections: resolves the name, and tries one address after the other. Each attempt is a
-//! connection of its own.
+//! Outbound connections: resolves the name, and tries one address after the other. Each attempt is
+//! a connection of its own.
 
 use std::collections::VecDeque;
 use std::io;
@@ -26,8 +26,9 @@ pub(super) struct Dial {
     failure: Option<DialError>,
 }
 
-/// A name that a thread resolves, since the resolver of the operating system may block for half a minute. A
-/// dial that times out and is repeated waits for the same answer, or the number of threads would grow.
+/// A name that a thread resolves, since the resolver of the operating system may block for half a
+/// minute. A dial that times out and is repeated waits for the same answer, or the number of
+/// threads would grow.
 pub(super) struct Lookup {
     address: Address,
     answer: Arc<OnceLock<io::Result<Vec<SocketAddr>>>>,
@@ -35,26 +36,40 @@ pub(super) struct Lookup {
 
 impl Connections {
     /// Starts to connect to a peer.
-    pub fn dial(&mut self, io: &mut dyn Io, id: DialId, peer: &NodeId, address: Address, within: Duration) {
+    pub fn dial(
+        &mut self,
+        io: &mut dyn Io,
+        id: DialId,
+        peer: &NodeId,
+        address: Address,
+        within: Duration,
+    ) {
         debug!(target: log::CONNECTIONS, node = %self.node, %peer, %address, "dialling");
-        let dial =
-            Box::new(Dial { id, address, until: self.now + within, untried: VecDeque::new(), failure: None });
+        let dial = Box::new(Dial {
+            id,
+            address,
+            until: self.now + within,
+            untried: VecDeque::new(),
+            failure: None,
+        });
         if let Ok(ip) = dial.address.host().parse::<IpAddr>() {
             let found = [SocketAddr::new(ip, dial.address.port())];
             return self.try_addresses(io, dial, &found);
         }
         match self.look_up(&dial.address) {
             Ok(()) => drop(self.insert(Origin::Dialled(id), None, Stage::Dialling(dial), within)),
-            Err(error) => self
-                .inputs
-                .push(Input::DialFailed { dial: id, why: DialError::Unresolved(error.to_string()) }),
+            Err(error) => self.inputs.push(Input::DialFailed {
+                dial: id,
+                why: DialError::Unresolved(error.to_string()),
+            }),
         }
     }
 
     fn look_up(&mut self, address: &Address) -> io::Result<()> {
         if self.lookups.iter().all(|lookup| lookup.address != *address) {
             let lookup = Lookup { address: address.clone(), answer: Arc::default() };
-            let (address, answer, wake) = (address.clone(), lookup.answer.clone(), self.wake.clone());
+            let (address, answer, wake) =
+                (address.clone(), lookup.answer.clone(), self.wake.clone());
             spawn_thread(&format!("dkv-{}-dns", self.node), move || {
                 answer.get_or_init(|| resolve(&address));
                 wake();
@@ -91,8 +106,8 @@ impl Connections {
     pub(super) fn attempt_has_failed(&mut self, io: &mut dyn Io, conn: ConnId, error: &io::Error) {
         let why = self.table[&conn].remote.map(|remote| dial_error(&remote, error));
         let mut dial = self.take_dial(io, conn);
-        // No answer takes precedence over a refusal: the peer may be cut off at that address, so it may still
-        // be running.
+        // No answer takes precedence over a refusal: the peer may be cut off at that address, so it
+        // may still be running.
         if dial.failure != Some(DialError::Silent) {
             dial.failure = why;
         }
@@ -105,7 +120,10 @@ impl Connections {
         dial.failure = Some(if is_resolved {
             DialError::Silent
         } else {
-            DialError::Unresolved(format!("the resolver has not found {} in time", dial.address.host()))
+            DialError::Unresolved(format!(
+                "the resolver has not found {} in time",
+                dial.address.host()
+            ))
         });
         self.try_next(io, dial);
     }
@@ -119,12 +137,18 @@ impl Connections {
     fn try_next(&mut self, io: &mut dyn Io, mut dial: Box<Dial>) {
         match self.rotation.next(&mut dial.untried, dial.until.since(self.now)) {
             Some((remote, share)) => {
-                let conn = self.insert(Origin::Dialled(dial.id), Some(remote), Stage::Dialling(dial), share);
+                let conn = self.insert(
+                    Origin::Dialled(dial.id),
+                    Some(remote),
+                    Stage::Dialling(dial),
+                    share,
+                );
                 io.connect(conn, remote, &self.policy);
             }
-            None => self
-                .inputs
-                .push(Input::DialFailed { dial: dial.id, why: dial.failure.unwrap_or(DialError::Silent) }),
+            None => self.inputs.push(Input::DialFailed {
+                dial: dial.id,
+                why: dial.failure.unwrap_or(DialError::Silent),
+            }),
         }
     }
 

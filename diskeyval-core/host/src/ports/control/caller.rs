@@ -1,29 +1,32 @@
 //! One connection of the control socket: its commands, and the lock or backup that depends on it.
 //!
-//! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
+//! `diskeyval ctl` sends these commands with the word `attached` before them, which need the
+//! connection:
 //!
-//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes with that.
-//!   The caller holds the lock until it sends `unlock`. It counts the time itself, and so notices a node that
-//!   hangs: the node answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at
-//!   least. If the caller leaves without `unlock`, its command may still run: the lock lasts until that
-//!   descriptor is closed, and then for its time to live.
-//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a
-//!   chunk, each followed by that many bytes, then the answer to `backup`. `attached saved` lets the node
-//!   count the backup.
+//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes
+//!   with that. The caller holds the lock until it sends `unlock`. It counts the time itself, and
+//!   so notices a node that hangs: the node answers each line `remaining` with `ok MILLISECONDS`,
+//!   for which the lock is held at least. If the caller leaves without `unlock`, its command may
+//!   still run: the lock lasts until that descriptor is closed, and then for its time to live.
+//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length
+//!   of a chunk, each followed by that many bytes, then the answer to `backup`. `attached saved`
+//!   lets the node count the backup.
 //! - `attached by NAME` names the caller for the log, in its own words.
-//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`,
-//!   or a refusal.
-//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this prefix has
-//!   begun, or `absent`.
+//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix:
+//!   `ok DIRECTORY`, or a refusal.
+//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this
+//!   prefix has begun, or `absent`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
-//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
-//!   `attached spared` answers `ok COUNT` for the locks and leased keys that the last export has left out.
-//! - `attached init [MILLISECONDS]` is `init` with a time limit. After `attached init-from [MILLISECONDS]`,
-//!   the node answers `ok`, and the caller sends a backup in such chunks, the last of which is empty. The
-//!   answer to `init FILE` follows.
+//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then
+//!   `ok COUNT`. `attached spared` answers `ok COUNT` for the locks and leased keys that the last
+//!   export has left out.
+//! - `attached init [MILLISECONDS]` is `init` with a time limit. After
+//!   `attached init-from [MILLISECONDS]`, the node answers `ok`, and the caller sends a backup in
+//!   such chunks, the last of which is empty. The answer to `init FILE` follows.
 //!
-//! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the place of the next chunk. In the answer to
-//! `state`, it follows the last value, and the connection closes without a line feed.
+//! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the
+//! place of the next chunk. In the answer to `state`, it follows the last value, and the connection
+//! closes without a line feed.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::thread;
@@ -62,7 +65,8 @@ pub(super) struct Caller<'s> {
 
 impl<'s> Caller<'s> {
     pub(super) fn new(connection: &'s Connection<ControlStream>, longest: usize) -> Caller<'s> {
-        let span = tracing::warn_span!(target: crate::log::HANDLE, "ctl", by = tracing::field::Empty);
+        let span =
+            tracing::warn_span!(target: crate::log::HANDLE, "ctl", by = tracing::field::Empty);
         Caller {
             stream: connection.stream(),
             input: BufReader::new(connection),
@@ -74,8 +78,8 @@ impl<'s> Caller<'s> {
         }
     }
 
-    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns
-    /// `None`.
+    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node`
+    /// returns `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
         let _in_span = self.span.clone().entered();
@@ -89,9 +93,12 @@ impl<'s> Caller<'s> {
                 self.attached(node, command, &is_connected)?;
             } else if is_watch(&line) && !self.set_waiting() {
                 self.send_line(
-                    "refused: too many callers watch this node: end some, or raise its limit of open files",
+                    "refused: too many callers watch this node: end some, or raise its limit of \
+                     open files",
                 )?;
-            } else if answer_line(&node, &line, self.longest, &mut stream, &is_connected)?.is_break() {
+            } else if answer_line(&node, &line, self.longest, &mut stream, &is_connected)?
+                .is_break()
+            {
                 return Ok(());
             }
         }
@@ -103,14 +110,20 @@ impl<'s> Caller<'s> {
         })
     }
 
-    /// Frees the place of this connection for short commands. Returns `false` if there is no other place for
-    /// it.
+    /// Frees the place of this connection for short commands. Returns `false` if there is no other
+    /// place for it.
     fn set_waiting(&self) -> bool {
-        check_file_limit(self.stream, ConnectionKind::Program).is_ok() && self.connection.set_waiting()
+        check_file_limit(self.stream, ConnectionKind::Program).is_ok()
+            && self.connection.set_waiting()
     }
 
     /// Carries out a command that needs this connection. The node may end meanwhile.
-    fn attached(&mut self, node: impl Operate, command: &[u8], is_connected: Awaited<'_>) -> io::Result<()> {
+    fn attached(
+        &mut self,
+        node: impl Operate,
+        command: &[u8],
+        is_connected: Awaited<'_>,
+    ) -> io::Result<()> {
         if command == b"saved" {
             node.note_backup();
             return self.send_line("ok");
@@ -124,7 +137,9 @@ impl<'s> Caller<'s> {
             }
             return self.send_line("ok");
         }
-        if let Some(prefix) = command.strip_prefix(b"copy ").and_then(|digits| hex::decode(digits).ok()) {
+        if let Some(prefix) =
+            command.strip_prefix(b"copy ").and_then(|digits| hex::decode(digits).ok())
+        {
             return self.send_line(&crate::command::locate_copy(&node, &prefix));
         }
         if let ["began", earliest, until, prefix] =
@@ -132,11 +147,13 @@ impl<'s> Caller<'s> {
             && let (Ok(earliest), Ok(until), Ok(prefix)) =
                 (earliest.parse(), until.parse(), hex::decode(prefix))
         {
-            return self.send_line(&crate::command::locate_beginning(&node, &prefix, earliest, until));
+            return self
+                .send_line(&crate::command::locate_beginning(&node, &prefix, earliest, until));
         }
         let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();
         if let Some(name @ ("init" | "init-from")) = words.next() {
-            let timeout = words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
+            let timeout =
+                words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
             return self.init(&node, name == "init-from", timeout, is_connected);
         }
         if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse_sent)
@@ -155,7 +172,8 @@ impl<'s> Caller<'s> {
             Err(mistake) => return self.send_line(&error_reply(&mistake.why)),
         };
         // The recording shows why a start takes long.
-        if !matches!(command, CallerCommand::Record { .. }) && !wait_for_start(&node, is_connected) {
+        if !matches!(command, CallerCommand::Record { .. }) && !wait_for_start(&node, is_connected)
+        {
             return Ok(());
         }
         let mut stream = Stream::of_node(&node, &command);
@@ -277,8 +295,8 @@ impl<R: BufRead> Read for Chunks<'_, R> {
     }
 }
 
-/// Waits while processes of a command have its descriptor, and then for the time to live, since others may
-/// have closed it and work on.
+/// Waits while processes of a command have its descriptor, and then for the time to live, since
+/// others may have closed it and work on.
 fn outlast_job(lock: &Lock, descriptor: &JobDescriptor) {
     while !lock.lease().is_void() && !descriptor.wait_closed(LOCK_POLL_INTERVAL) {}
     let closed_at = Instant::now();
@@ -292,12 +310,12 @@ fn is_watch(line: &Line) -> bool {
     let Line::Whole(line) = line else { return false };
     // Other lines can be long, and are parsed only once.
     let has_name = line.windows(7).take(32).any(|word| word == b"changes");
-    let waits =
-        |call: Call| matches!(call.for_node, Some(Command::Changes { within, .. }) if !within.is_zero());
+    let waits = |call: Call| matches!(call.for_node, Some(Command::Changes { within, .. }) if !within.is_zero());
     has_name && Call::parse_sent(line).ok().flatten().is_some_and(waits)
 }
 
-/// Whether the caller has closed the connection. One that has only ended its input still reads the answers.
+/// Whether the caller has closed the connection. One that has only ended its input still reads the
+/// answers.
 fn has_left(stream: &ControlStream) -> bool {
     // macOS reports nothing unless it is asked for an event.
     let mut polled = [PollFd::new(stream, PollFlags::OUT)];

@@ -1,7 +1,9 @@
-//! The file descriptor by which the processes of a command keep its lock, even if their `ctl` is killed.
+//! The file descriptor by which the processes of a command keep its lock, even if their `ctl` is
+//! killed.
 //!
-//! It is the reading end of a pipe, so it carries no commands, and a command of another user gains no rights
-//! by it. The node has the writing end, which reports an error once the last process has closed the other.
+//! It is the reading end of a pipe, so it carries no commands, and a command of another user gains
+//! no rights by it. The node has the writing end, which reports an error once the last process has
+//! closed the other.
 
 use std::io::{self, Write};
 use std::time::Duration;
@@ -16,8 +18,8 @@ pub(super) struct JobDescriptor {
 
 #[cfg(unix)]
 impl JobDescriptor {
-    /// Sends a line, and the descriptor with it. A caller that does not ask for descriptors gets only the
-    /// line.
+    /// Sends a line, and the descriptor with it. A caller that does not ask for descriptors gets
+    /// only the line.
     pub(super) fn send(mut stream: &ControlStream, line: &[u8]) -> io::Result<JobDescriptor> {
         use std::mem::MaybeUninit;
         use std::os::fd::AsFd;
@@ -33,8 +35,9 @@ impl JobDescriptor {
         let flags = SendFlags::NOSIGNAL;
         #[cfg(not(target_os = "linux"))]
         let flags = SendFlags::empty();
-        let sent =
-            rustix::io::retry_on_intr(|| sendmsg(stream, &[io::IoSlice::new(line)], &mut ancillary, flags));
+        let sent = rustix::io::retry_on_intr(|| {
+            sendmsg(stream, &[io::IoSlice::new(line)], &mut ancillary, flags)
+        });
         // A sandbox may forbid passing descriptors. The time to live then has to do.
         stream.write_all(&line[sent.unwrap_or(0)..])?;
         Ok(JobDescriptor { writer: sent.is_ok().then_some(writer) })

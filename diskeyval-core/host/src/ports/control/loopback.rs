@@ -1,9 +1,9 @@
-//! The control socket where the standard library has no Unix sockets: a port on loopback, and a file in place
-//! of the socket's.
+//! The control socket where the standard library has no Unix sockets: a port on loopback, and a
+//! file in place of the socket's.
 //!
-//! The file has the port and two random tokens, so its permissions decide who can connect. The caller sends
-//! the first token. The node answers with the second, since another process may have taken the port of a node
-//! that was killed.
+//! The file has the port and two random tokens, so its permissions decide who can connect. The
+//! caller sends the first token. The node answers with the second, since another process may have
+//! taken the port of a node that was killed.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
@@ -42,9 +42,12 @@ impl Socket {
     fn read(path: &Path) -> io::Result<Socket> {
         let text = io::read_to_string(File::open(path)?.take(256))?;
         match text.split(' ').collect::<Vec<_>>()[..] {
-            [MARK, port, of_caller, of_node] if let Ok(port) = port.parse() => {
-                Ok(Socket { path: path.into(), port, of_caller: of_caller.into(), of_node: of_node.into() })
-            }
+            [MARK, port, of_caller, of_node] if let Ok(port) = port.parse() => Ok(Socket {
+                path: path.into(),
+                port,
+                of_caller: of_caller.into(),
+                of_node: of_node.into(),
+            }),
             // A crash can leave the file empty.
             [""] => Err(ErrorKind::ConnectionRefused.into()),
             _ => Err(io::Error::new(
@@ -75,8 +78,10 @@ fn expect(mut stream: &TcpStream, token: &str) -> io::Result<()> {
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(TOKEN_TIMEOUT))?;
     let is_whole = stream.read_exact(&mut sent).is_ok();
-    let difference =
-        sent.iter().zip(token.bytes()).fold(0, |all, (one, other)| std::hint::black_box(all | one ^ other));
+    let difference = sent
+        .iter()
+        .zip(token.bytes())
+        .fold(0, |all, (one, other)| std::hint::black_box(all | one ^ other));
     if is_whole && difference == 0 {
         stream.set_read_timeout(None)
     } else {
@@ -96,14 +101,16 @@ pub(super) fn bind(path: &Path) -> io::Result<(Socket, Listener)> {
     let (listener, token) =
         (TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?, || new_secret().map_err(io::Error::other));
     let (port, of_caller, of_node) = (listener.local_addr()?.port(), token()?, token()?);
-    File::create_new(&path)?.write_all(format!("{MARK} {port} {of_caller} {of_node}").as_bytes())?;
+    File::create_new(&path)?
+        .write_all(format!("{MARK} {port} {of_caller} {of_node}").as_bytes())?;
     Ok((Socket { path, port, of_caller, of_node }, listener))
 }
 
 /// Connects to the control socket at a path.
 ///
 /// # Errors
-/// `ConnectionRefused` if its node does not listen there any more; otherwise those of the operating system.
+/// `ConnectionRefused` if its node does not listen there any more; otherwise those of the operating
+/// system.
 #[cfg_attr(unix, expect(unreachable_pub, reason = "there it is only tested"))]
 pub fn connect(path: &Path) -> io::Result<ControlStream> {
     let socket = Socket::read(path)?;

@@ -22,7 +22,8 @@ pub(super) fn pair() -> io::Result<(UnixStream, UnixStream)> {
 #[derive(Debug)]
 pub(super) struct Socket {
     path: PathBuf,
-    /// Its device and inode number. Another process may use the path when this one has stopped listening.
+    /// Its device and inode number. Another process may use the path when this one has stopped
+    /// listening.
     file: (u64, u64),
 }
 
@@ -34,7 +35,9 @@ impl Socket {
 
     /// Removes the file, unless it was replaced.
     pub(super) fn remove(&self) {
-        if fs::symlink_metadata(&self.path).is_ok_and(|found| (found.dev(), found.ino()) == self.file) {
+        if fs::symlink_metadata(&self.path)
+            .is_ok_and(|found| (found.dev(), found.ino()) == self.file)
+        {
             // A remaining file is replaced by the next node.
             let _ = fs::remove_file(&self.path);
         }
@@ -64,7 +67,8 @@ pub(super) fn bind(path: &Path) -> io::Result<(Socket, UnixListener)> {
 /// Connects to the control socket at a path.
 ///
 /// # Errors
-/// `ConnectionRefused` if no process listens there any more; otherwise those of the operating system.
+/// `ConnectionRefused` if no process listens there any more; otherwise those of the operating
+/// system.
 pub fn connect(path: &Path) -> io::Result<UnixStream> {
     let socket = stream_socket()?;
     rustix::net::connect(&socket, &SocketPath::new(path)?.given)?;

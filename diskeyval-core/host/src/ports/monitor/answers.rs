@@ -13,8 +13,8 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for the read of `/ready`.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The same for a replica that has been ready. It does not turn unready because the leader, or the member
-/// that serves it, has died.
+/// The same for a replica that has been ready. It does not turn unready because the leader, or the
+/// member that serves it, has died.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The methods of [`Observe`] as futures, so that the simulator can wait for them, too.
@@ -91,7 +91,9 @@ pub(super) async fn respond(target: Target, node: Option<&impl Monitored>) -> An
         },
     };
     match (target, known) {
-        (Target::Home, Ok((node, status))) => Answer::page(http::OK, page::page(&status, &node.metrics())),
+        (Target::Home, Ok((node, status))) => {
+            Answer::page(http::OK, page::page(&status, &node.metrics()))
+        }
         (Target::Home, Err(why)) => Answer::page(http::UNAVAILABLE, page::failure(&why)),
         (Target::Metrics(format), Ok((node, status))) => {
             Answer::metrics(format, openmetrics::text(&status, &node.metrics(), format))

@@ -1,5 +1,5 @@
-//! Requests and answers of HTTP/1.1, as far as a monitor needs them: one request in a connection, without a
-//! body.
+//! Requests and answers of HTTP/1.1, as far as a monitor needs them: one request in a connection,
+//! without a body.
 
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -69,8 +69,8 @@ impl Answer {
     /// Returns a page for people. A browser loads nothing else for it, from nowhere.
     pub(super) fn page(status: &'static str, body: String) -> Answer {
         let headers = "Content-Security-Policy: default-src 'none'; style-src 'unsafe-inline'; \
-                       script-src 'unsafe-inline'; img-src data:; connect-src 'self'; base-uri 'none'; \
-                       form-action 'none'; frame-ancestors 'none'\r\n";
+                       script-src 'unsafe-inline'; img-src data:; connect-src 'self'; base-uri \
+                       'none'; form-action 'none'; frame-ancestors 'none'\r\n";
         Answer { status, kind: "text/html; charset=utf-8", headers, body }
     }
 
@@ -78,16 +78,17 @@ impl Answer {
         let Answer { status, kind, headers, body } = self;
         let length = body.len();
         let head = format!(
-            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n{headers}\
-             X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n"
+            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: \
+             {length}\r\n{headers}X-Content-Type-Options: nosniff\r\nCache-Control: \
+             no-store\r\nConnection: close\r\n\r\n"
         );
         let body = if is_head { "" } else { body };
         to.write_all([head.as_str(), body].concat().as_bytes())
     }
 }
 
-/// Reads a request. Returns `None` if the client has sent nothing: browsers open connections that they may
-/// need later.
+/// Reads a request. Returns `None` if the client has sent nothing: browsers open connections that
+/// they may need later.
 ///
 /// # Errors
 /// The answer to an invalid request.
@@ -133,11 +134,14 @@ fn parse(bytes: &[u8]) -> Result<Option<Request>, Answer> {
         Ok(httparse::Status::Complete(_)) => {}
         Ok(httparse::Status::Partial) => return Ok(None),
         Err(httparse::Error::TooManyHeaders) => return Err(too_long()),
-        Err(error) => return Err(bad(&format!("{error}: the monitor speaks HTTP/1.1, and no HTTPS"))),
+        Err(error) => {
+            return Err(bad(&format!("{error}: the monitor speaks HTTP/1.1, and no HTTPS")));
+        }
     }
     let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
     if !matches!(method, "GET" | "HEAD") {
-        let refusal = Answer::text("405 Method Not Allowed", "the monitor answers only GET and HEAD");
+        let refusal =
+            Answer::text("405 Method Not Allowed", "the monitor answers only GET and HEAD");
         return Err(Answer { headers: "Allow: GET, HEAD\r\n", ..refusal });
     }
     let target = match path(target) {
@@ -164,5 +168,7 @@ fn path(target: &str) -> &str {
 
 fn accepts_openmetrics(header: &httparse::Header<'_>) -> bool {
     header.name.eq_ignore_ascii_case("accept")
-        && String::from_utf8_lossy(header.value).to_ascii_lowercase().contains("application/openmetrics-text")
+        && String::from_utf8_lossy(header.value)
+            .to_ascii_lowercase()
+            .contains("application/openmetrics-text")
 }

@@ -9,9 +9,9 @@ use diskeyval_proto::{MemberRole, Metrics, RaftRole, Standing, Status};
 use crate::command::Verdict;
 
 /// Returns status and counters of a node as
-/// [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
-/// text. Counters are called `diskeyval_…_total`. Send it as `application/openmetrics-text; version=1.0.0;
-/// charset=utf-8`.
+/// [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0 text. Counters are
+/// called `diskeyval_…_total`. Send it as
+/// `application/openmetrics-text; version=1.0.0; charset=utf-8`.
 pub fn openmetrics(status: &Status, metrics: &Metrics) -> String {
     text(status, metrics, Format::OpenMetrics)
 }
@@ -41,7 +41,11 @@ pub(crate) fn prometheus_of_client(is_connected: bool, metrics: &Metrics) -> Str
     for (name, help, value) in metrics.counters().filter(|(name, ..)| OF_CLIENTS.contains(name)) {
         text.counter(name, help, value);
     }
-    text.gauge("client_connected", "1 if a node serves this remote client.", [("", u8::from(is_connected))]);
+    text.gauge(
+        "client_connected",
+        "1 if a node serves this remote client.",
+        [("", u8::from(is_connected))],
+    );
     text.written
 }
 
@@ -70,8 +74,8 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
     node(status, &mut text);
     text.gauge(
         "cluster_info",
-        "1, with the id of the cluster. A new id means that the cluster was bootstrapped again, recovered or \
-         restored.",
+        "1, with the id of the cluster. A new id means that the cluster was bootstrapped again, \
+         recovered or restored.",
         status.cluster_id.map(|id| (label("cluster_id", &id), 1)),
     );
     verdict(status, &mut text);
@@ -92,16 +96,32 @@ fn node(status: &Status, text: &mut Text) {
     text.gauge(
         "start_time_seconds",
         "When this node has started, in seconds since 1970.",
-        status.activity().started_at.map(|at| ("", format!("{}.{:03}", at.as_secs(), at.subsec_millis()))),
+        status
+            .activity()
+            .started_at
+            .map(|at| ("", format!("{}.{:03}", at.as_secs(), at.subsec_millis()))),
     );
-    let admitted = matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
+    let admitted =
+        matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
     for (name, help, value) in [
-        ("admitted", "1 if this node serves requests, as an admitted member or as an observer.", admitted),
-        ("observer", "1 if this node serves through a member.", status.standing == Standing::Observer),
+        (
+            "admitted",
+            "1 if this node serves requests, as an admitted member or as an observer.",
+            admitted,
+        ),
+        (
+            "observer",
+            "1 if this node serves through a member.",
+            status.standing == Standing::Observer,
+        ),
         ("voter", "1 if this node is an admitted voter.", status.standing == Standing::Member),
         ("leader", "1 if this node leads.", status.role == RaftRole::Leader),
         ("leader_known", "1 if this node knows a leader.", status.leader.is_some()),
-        ("machine_trouble", "1 if the machine of this node has a problem.", status.trouble.is_some()),
+        (
+            "machine_trouble",
+            "1 if the machine of this node has a problem.",
+            status.trouble.is_some(),
+        ),
     ] {
         text.gauge(name, help, [("", u8::from(value))]);
     }
@@ -120,7 +140,11 @@ fn node(status: &Status, text: &mut Text) {
     }
     text.gauge("keys", "Number of keys.", [("", status.keys)]);
     text.gauge("log_bytes", "Size of the log in bytes.", [("", status.log_bytes)]);
-    text.gauge("log_limit_bytes", "Size of the log at which writes are refused.", [("", status.log_limit)]);
+    text.gauge(
+        "log_limit_bytes",
+        "Size of the log at which writes are refused.",
+        [("", status.log_limit)],
+    );
     text.gauge(
         "state_bytes",
         "Size of the keys and values in bytes, as they count for the quota.",
@@ -132,7 +156,11 @@ fn node(status: &Status, text: &mut Text) {
         status.quota().map(|(quota, _)| ("", quota)),
     );
     for (name, help, bytes) in [
-        ("memory_model_bytes", "Memory that keys, log and history should take.", Some(status.model_bytes)),
+        (
+            "memory_model_bytes",
+            "Memory that keys, log and history should take.",
+            Some(status.model_bytes),
+        ),
         (
             "memory_resident_bytes",
             "Resident memory of the process, without mapped files.",
@@ -156,17 +184,27 @@ fn node(status: &Status, text: &mut Text) {
 /// Writes the figures of locks, watches, connections and the volume.
 fn activity(status: &Status, text: &mut Text) {
     let activity = status.activity();
-    text.gauge("locks_held", "Number of locks that are held in the cluster.", [("", activity.locks)]);
+    text.gauge(
+        "locks_held",
+        "Number of locks that are held in the cluster.",
+        [("", activity.locks)],
+    );
     text.gauge(
         "lock_waiters",
         "Number of processes that wait for a lock in the cluster.",
         [("", activity.lock_waiters)],
     );
     let seconds = activity.longest_held.map(|since| {
-        since.map(|since| status.age_of(since)).map_or(0, |(Age::About(age) | Age::Over(age))| age.as_secs())
+        since
+            .map(|since| status.age_of(since))
+            .map_or(0, |(Age::About(age) | Age::Over(age))| age.as_secs())
     });
-    text.gauge("lock_longest_held_seconds", "The longest time for which a present holder has had its lock: of all locks, and of those with waiters.",
-        ["all", "contended"].map(|locks| label("locks", &locks)).into_iter().zip(seconds));
+    text.gauge(
+        "lock_longest_held_seconds",
+        "The longest time for which a present holder has had its lock: of all locks, and of those \
+         with waiters.",
+        ["all", "contended"].map(|locks| label("locks", &locks)).into_iter().zip(seconds),
+    );
     text.gauge("watches", "Number of watches that wait at this node.", [("", activity.watches)]);
     text.gauge(
         "connections",
@@ -183,10 +221,12 @@ fn activity(status: &Status, text: &mut Text) {
     );
 }
 
-/// Writes the problems that `health` lists. Each kind has a value, so that its series does not come and go.
+/// Writes the problems that `health` lists. Each kind has a value, so that its series does not come
+/// and go.
 fn verdict(status: &Status, text: &mut Text) {
     let Verdict { problems, tolerated_failures, .. } = Verdict::of(status);
-    let count = |kind: &ProblemKind| problems.iter().filter(|problem| problem.kind == *kind).count();
+    let count =
+        |kind: &ProblemKind| problems.iter().filter(|problem| problem.kind == *kind).count();
     text.gauge(
         "problems",
         "Number of problems of this kind that `health` lists.",
@@ -194,7 +234,8 @@ fn verdict(status: &Status, text: &mut Text) {
     );
     text.gauge(
         "tolerated_failures",
-        "Number of further voters that can fail before the cluster stops. Only on admitted members.",
+        "Number of further voters that can fail before the cluster stops. Only on admitted \
+         members.",
         tolerated_failures.map(|failures| ("", failures)),
     );
 }
@@ -210,7 +251,8 @@ fn members(status: &Status, text: &mut Text) {
     );
     text.gauge(
         "member_linked",
-        "1 if this node is connected to the member. An observer lists only the member that it uses.",
+        "1 if this node is connected to the member. An observer lists only the member that it \
+         uses.",
         members()
             .filter(|member| member.linked || status.standing != Standing::Observer)
             .map(|member| (label(&member.node_id), u8::from(member.linked))),
@@ -238,7 +280,10 @@ fn members(status: &Status, text: &mut Text) {
         "Time since the last answer of the member. Only on the leader.",
         members().filter_map(|member| {
             let heard = member.heard?;
-            Some((label(&member.node_id), format!("{}.{:03}", heard.as_secs(), heard.subsec_millis())))
+            Some((
+                label(&member.node_id),
+                format!("{}.{:03}", heard.as_secs(), heard.subsec_millis()),
+            ))
         }),
     );
     text.gauge(
@@ -246,13 +291,16 @@ fn members(status: &Status, text: &mut Text) {
         "The last round trip from this node to the member, with the time in queues.",
         members().filter_map(|member| {
             let time = member.round_trip?;
-            Some((label(&member.node_id), format!("{}.{:06}", time.as_secs(), time.subsec_micros())))
+            Some((
+                label(&member.node_id),
+                format!("{}.{:06}", time.as_secs(), time.subsec_micros()),
+            ))
         }),
     );
 }
 
-/// Writes when certificates expire. Several can have the same name, such as an old and a new CA: the first to
-/// expire counts.
+/// Writes when certificates expire. Several can have the same name, such as an old and a new CA:
+/// the first to expire counts.
 fn certificates(status: &Status, text: &mut Text) {
     let Some(known) = &status.certificates else { return };
     let own = [("own", &known.own)].into_iter();
@@ -284,7 +332,11 @@ fn latencies(status: &Status, text: &mut Text) {
         Measured::ALL.map(Measured::name).into_iter().zip(status.latencies().histograms)
     {
         let (name, mut total) = (format!("diskeyval_{what}_duration_seconds"), 0);
-        text.describe(&name, "histogram", &format!("Time from the arrival of each {what} to its answer."));
+        text.describe(
+            &name,
+            "histogram",
+            &format!("Time from the arrival of each {what} to its answer."),
+        );
         for (bound, count) in BUCKETS.map(seconds).into_iter().chain(["+Inf".into()]).zip(counts) {
             total += count;
             text.line(format_args!("{name}_bucket{{le=\"{bound}\"}} {total}"));

@@ -9,8 +9,8 @@ use diskeyval_proto::{CertificateStatus, MemberRole, MemberStatus, Metrics, Stan
 
 use crate::command::Verdict;
 
-/// The page, with markers for its title, its content and the certificates. Its script loads the page again
-/// and again, and draws curves from the counters in it.
+/// The page, with markers for its title, its content and the certificates. Its script loads the
+/// page again and again, and draws curves from the counters in it.
 const PAGE: &str = include_str!("page.html");
 
 /// Returns the page of a node.
@@ -18,13 +18,16 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     let hosts = Hosts::of(status);
     let own = escape(&hosts.add_to(status.node_id.as_str()));
     let verdict = Verdict::of(status);
-    let leader = status
-        .leader
-        .as_ref()
-        .map_or("No leader".into(), |leader| format!("{} leads", escape(&hosts.add_to(leader.as_str()))));
-    let tolerance = verdict.tolerance().map(|tolerance| format!(", and {tolerance}")).unwrap_or_default();
-    let observes =
-        if status.standing == Standing::Observer { ", an observer: it serves through a member" } else { "" };
+    let leader = status.leader.as_ref().map_or("No leader".into(), |leader| {
+        format!("{} leads", escape(&hosts.add_to(leader.as_str())))
+    });
+    let tolerance =
+        verdict.tolerance().map(|tolerance| format!(", and {tolerance}")).unwrap_or_default();
+    let observes = if status.standing == Standing::Observer {
+        ", an observer: it serves through a member"
+    } else {
+        ""
+    };
     let mut members: Vec<&MemberStatus> = status.replicas().collect();
     members.small_sort_by_key(|one| {
         (
@@ -36,20 +39,19 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     });
     let members: String = members.into_iter().map(|member| self::member(status, member)).collect();
     let content = format!(
-        "<main data-writes={writes} data-reads={reads}>\
-         <p class=note>diskeyval node {own}{observes}</p>\
-         <h1 class={word}>{word}</h1>\
-         <p>{leader} in term {term}{tolerance}</p>\
-         {findings}\
-         <p>{keys}, {log} of log</p>\
-         {quota}\
-         <h2>Replicas</h2>\
-         <table><tr><th>Node<th>Role<th>Version<th>Lag</tr>{members}</table></main>",
+        "<main data-writes={writes} data-reads={reads}><p class=note>diskeyval node \
+         {own}{observes}</p><h1 class={word}>{word}</h1><p>{leader} in term \
+         {term}{tolerance}</p>{findings}<p>{keys}, {log} of \
+         log</p>{quota}<h2>Replicas</h2><table><tr><th>Node<th>Role<th>Version<th>Lag</\
+         tr>{members}</table></main>",
         writes = metrics.commits_applied,
         reads = metrics.read_barriers_requested,
         term = status.term,
-        keys =
-            if status.keys == 1 { "1 key".into() } else { format!("{} keys", grouped(status.keys as u64)) },
+        keys = if status.keys == 1 {
+            "1 key".into()
+        } else {
+            format!("{} keys", grouped(status.keys as u64))
+        },
         log = ByteSize(status.log_bytes as u64),
         word = verdict.word,
         findings = findings(&verdict),
@@ -60,14 +62,17 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
 
 /// Returns the page of a node that does not answer.
 pub(super) fn failure(why: &str) -> String {
-    let content = format!("<main><h1>No answer</h1><ul class=findings><li>{}</ul></main>", escape(&why));
+    let content =
+        format!("<main><h1>No answer</h1><ul class=findings><li>{}</ul></main>", escape(&why));
     fill("no answer", &content, "")
 }
 
 fn fill(title: &str, content: &str, certificates: &str) -> String {
     let (mut page, mut rest) = (String::with_capacity(2 * PAGE.len()), PAGE);
     // Only markers of the template are replaced, since names could contain one.
-    for (marker, text) in [("{title}", title), ("{content}", content), ("{certificates}", certificates)] {
+    for (marker, text) in
+        [("{title}", title), ("{content}", content), ("{certificates}", certificates)]
+    {
         let (before, after) = rest.split_once(marker).unwrap_or((rest, ""));
         page.push_str(before);
         page.push_str(text);
@@ -111,14 +116,17 @@ fn member(status: &Status, member: &MemberStatus) -> String {
         MemberRole::Stranger => "observer",
         _ => "unknown",
     };
-    let lag =
-        match member.matched.map(|matched| status.commit_index.0.saturating_sub(matched.0)).or(member.lag) {
-            None if member.part == MemberRole::Stranger => String::new(),
-            None => "?".into(),
-            Some(0) => "none".into(),
-            Some(1) => "1 entry".into(),
-            Some(lag) => format!("{} entries", grouped(lag)),
-        };
+    let lag = match member
+        .matched
+        .map(|matched| status.commit_index.0.saturating_sub(matched.0))
+        .or(member.lag)
+    {
+        None if member.part == MemberRole::Stranger => String::new(),
+        None => "?".into(),
+        Some(0) => "none".into(),
+        Some(1) => "1 entry".into(),
+        Some(lag) => format!("{} entries", grouped(lag)),
+    };
     let mut troubles = Vec::new();
     // An observer connects to one member only.
     if !member.linked && status.standing != Standing::Observer {
@@ -128,17 +136,25 @@ fn member(status: &Status, member: &MemberStatus) -> String {
     if member.disk_full {
         troubles.push("disk full, or too many open files".into());
     }
-    let troubles: String =
-        troubles.iter().map(|why| format!("<small class=trouble>{}</small>", escape(why))).collect();
+    let troubles: String = troubles
+        .iter()
+        .map(|why| format!("<small class=trouble>{}</small>", escape(why)))
+        .collect();
     let version = escape(&member.version.as_deref().unwrap_or("?"));
     let (id, address) = (escape(&member.node_id), escape(&member.address));
-    let name = member
-        .host_name
+    let name = member.host_name.as_ref().map_or_else(
+        || format!("<b>{id}</b>"),
+        |host| format!("<b>{}</b><small>{id}</small>", escape(host)),
+    );
+    let zone = member
+        .zone
         .as_ref()
-        .map_or_else(|| format!("<b>{id}</b>"), |host| format!("<b>{}</b><small>{id}</small>", escape(host)));
-    let zone =
-        member.zone.as_ref().map(|zone| format!("<small>zone {}</small>", escape(zone))).unwrap_or_default();
-    format!("<tr><td>{name}<small>{address}</small>{troubles}<td>{role}{zone}<td>{version}<td>{lag}</tr>")
+        .map(|zone| format!("<small>zone {}</small>", escape(zone)))
+        .unwrap_or_default();
+    format!(
+        "<tr><td>{name}<small>{address}</small>{troubles}<td>{role}{zone}<td>{version}<td>{lag}</\
+         tr>"
+    )
 }
 
 fn certificates(status: &Status) -> String {
@@ -175,7 +191,8 @@ fn certificate(kind: &str, one: &CertificateStatus) -> String {
         days => format!("{} days", grouped(days.unsigned_abs())),
     };
     let class = if one.days_left < RENEWAL_DAYS { " class=trouble" } else { "" };
-    let intermediate = one.intermediate.as_ref().map(|subject| format!(" (intermediate {subject})"));
+    let intermediate =
+        one.intermediate.as_ref().map(|subject| format!(" (intermediate {subject})"));
     let name = escape(&format!("{}{}", one.name, intermediate.unwrap_or_default()));
     format!("<tr><td>{name}<td>{kind}<td{class}>{left}</tr>")
 }

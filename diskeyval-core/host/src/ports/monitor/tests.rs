@@ -153,7 +153,10 @@ fn a_node_that_does_not_answer_or_serve_is_reported() {
         let said = |path| ask(&monitor, format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes());
         assert!(said("/live").starts_with(&format!("HTTP/1.1 {live} ")), "{why}");
         let answer = said("/ready");
-        assert!(answer.starts_with(&format!("HTTP/1.1 {ready} ")) && answer.contains(why), "{answer}");
+        assert!(
+            answer.starts_with(&format!("HTTP/1.1 {ready} ")) && answer.contains(why),
+            "{answer}"
+        );
         for path in ["/", "/metrics"] {
             assert!(said(path).starts_with(&format!("HTTP/1.1 {live} ")), "{path}: {why}");
         }
@@ -189,7 +192,8 @@ fn a_half_sent_request_is_refused_at_its_deadline() {
             Ok(1)
         }
     }
-    let refusal = http::read(&mut Late(b"GET / HTTP/1.1\r\nHost: n1\r\n")).expect_err("it is half a request");
+    let refusal =
+        http::read(&mut Late(b"GET / HTTP/1.1\r\nHost: n1\r\n")).expect_err("it is half a request");
     assert_eq!(refusal.status, "408 Request Timeout");
     assert!(http::read(&mut Late(b"")).is_ok_and(|request| request.is_none()));
     for whole in ["GET / HTTP/1.1\r\nHost: n1\r\n\r\n", "GET / HTTP/1.1\nHost: n1\n\n"] {
@@ -199,7 +203,9 @@ fn a_half_sent_request_is_refused_at_its_deadline() {
     // The deadline holds for all of a request, however its bytes arrive.
     let (listener, mut byte) = (TcpListener::bind("127.0.0.1:0").expect("a free port"), [0]);
     let client = TcpStream::connect(listener.local_addr().expect("bound")).expect("it listens");
-    let late = DeadlineStream::new(&client, Duration::ZERO).read(&mut byte).expect_err("the time has passed");
+    let late = DeadlineStream::new(&client, Duration::ZERO)
+        .read(&mut byte)
+        .expect_err("the time has passed");
     assert_eq!(late.kind(), ErrorKind::TimedOut);
 }
 
@@ -250,7 +256,11 @@ fn names_and_errors_stay_text_on_the_page() {
     for tag in ["<script", "</script", "<main", "</main"] {
         assert_eq!(page.matches(tag).count(), plain.matches(tag).count(), "{tag}");
     }
-    assert!(!plain.contains("{title}") && !plain.contains("{content}") && !plain.contains("{certificates}"));
+    assert!(
+        !plain.contains("{title}")
+            && !plain.contains("{content}")
+            && !plain.contains("{certificates}")
+    );
     assert!(page.contains("&lt;/main&gt;&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;"));
     for part in ["1,234 days", "last day", "expired", "29 days", "2,000 entries", "not connected"] {
         assert!(page.contains(part), "{part}");
@@ -267,7 +277,9 @@ fn the_page_reports_problems_and_not_the_usual_lag_under_load() {
     assert!(page.contains("n1 leads") && page.contains("nothing is wrong"), "{page}");
     status.members[1].linked = false;
     status.members[1].trouble = Some("connection refused".into());
-    assert!(!said(&status).contains("nothing is wrong") && said(&status).contains("connection refused"));
+    assert!(
+        !said(&status).contains("nothing is wrong") && said(&status).contains("connection refused")
+    );
     (status.leader, status.role) = (None, RaftRole::Follower);
     let page = said(&status);
     assert!(page.contains("No leader") && page.contains("1 of 2 members within reach"), "{page}");
@@ -276,7 +288,8 @@ fn the_page_reports_problems_and_not_the_usual_lag_under_load() {
 #[test]
 fn the_page_and_the_gauges_have_the_verdict_and_the_tolerance() {
     let shown = |status: &Status, parts: &[&str]| {
-        let all = page::page(status, &Metrics::default()) + &openmetrics(status, &Metrics::default());
+        let all =
+            page::page(status, &Metrics::default()) + &openmetrics(status, &Metrics::default());
         parts.iter().for_each(|part| assert!(all.contains(part), "{part}: {all}"));
         all
     };
@@ -284,12 +297,22 @@ fn the_page_and_the_gauges_have_the_verdict_and_the_tolerance() {
     status.members[0].quota_bytes = Some(1000);
     shown(
         &status,
-        &[">healthy</h1>", "tolerates 1 failure", "{kind=\"quota_full\"} 0\n", "_tolerated_failures 1\n"],
+        &[
+            ">healthy</h1>",
+            "tolerates 1 failure",
+            "{kind=\"quota_full\"} 0\n",
+            "_tolerated_failures 1\n",
+        ],
     );
     (status.state_bytes, status.members[2].linked) = (990, false);
     shown(
         &status,
-        &[">degraded</h1>", "tolerates no failure", "value=990 max=1000", "_tolerated_failures 0\n"],
+        &[
+            ">degraded</h1>",
+            "tolerates no failure",
+            "value=990 max=1000",
+            "_tolerated_failures 0\n",
+        ],
     );
     shown(&status, &["{kind=\"quota_full\"} 1\n", "{kind=\"member_down\"} 1\n"]);
 

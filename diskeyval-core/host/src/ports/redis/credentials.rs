@@ -1,5 +1,5 @@
-//! The passwords and certificates of the port. Each file is watched, and one that cannot be used does not
-//! hold back the others.
+//! The passwords and certificates of the port. Each file is watched, and one that cannot be used
+//! does not hold back the others.
 
 use std::io;
 use std::path::Path;
@@ -24,8 +24,8 @@ use crate::log;
 pub(super) struct Credentials {
     pub(super) users: Users,
     pub(super) tls: Option<Arc<ServerConfig>>,
-    /// Verifies the certificates of clients. It is the same allocation for as long as the file of their CA
-    /// has the same content.
+    /// Verifies the certificates of clients. It is the same allocation for as long as the file of
+    /// their CA has the same content.
     pub(super) client_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
@@ -60,8 +60,10 @@ impl Texts {
     /// Reads the files. May block.
     pub(super) fn read(redis: &Redis) -> Texts {
         let read = |path: &Option<String>, read: fn(&Path) -> io::Result<String>| {
-            path.clone()
-                .map(|path| Text { content: read(Path::new(&path)).map_err(|error| error.to_string()), path })
+            path.clone().map(|path| Text {
+                content: read(Path::new(&path)).map_err(|error| error.to_string()),
+                path,
+            })
         };
         let tls = redis.tls.clone().unwrap_or_default();
         Texts {
@@ -103,12 +105,22 @@ struct ClientCa {
 }
 
 impl Loaded {
-    /// Begins without the content of any file. A port with TLS needs the certificates of the `node`.
+    /// Begins without the content of any file. A port with TLS needs the certificates of the
+    /// `node`.
     pub(super) fn new(redis: &Redis, node: Option<&Policy>) -> Result<Loaded, ConfigError> {
         let tls = redis.tls.as_ref().zip(node).map(|(tls, node)| {
-            Ok(Tls { node: node.clone(), versions: versions(tls)?, certificate: None, client_ca: None })
+            Ok(Tls {
+                node: node.clone(),
+                versions: versions(tls)?,
+                certificate: None,
+                client_ca: None,
+            })
         });
-        Ok(Loaded { users: Users::default(), password: redis.password.clone(), tls: tls.transpose()? })
+        Ok(Loaded {
+            users: Users::default(),
+            password: redis.password.clone(),
+            tls: tls.transpose()?,
+        })
     }
 
     /// Takes the content of each file that can be used. Returns the errors of the others.
@@ -118,13 +130,16 @@ impl Loaded {
             results.push(text.parse(password).map(|password| self.password = Some(password)));
         }
         if let Some(text) = &texts.users {
-            let users = text
-                .parse(|text| Users::parse(text).and_then(|users| self.with_password(&users).map(|_| users)));
+            let users = text.parse(|text| {
+                Users::parse(text).and_then(|users| self.with_password(&users).map(|_| users))
+            });
             results.push(users.map(|users| self.users = users));
         }
         if let Some(tls) = &mut self.tls {
             let provider = &tls.node.server_config().crypto_provider().clone();
-            results.push(certificate(texts, &tls.node).map(|certificate| tls.certificate = certificate));
+            results.push(
+                certificate(texts, &tls.node).map(|certificate| tls.certificate = certificate),
+            );
             if let Some(text) = &texts.client_ca {
                 let parsed = text.parse(|text| client_ca(text, provider));
                 results.push(parsed.map(|ca| tls.set_client_ca(ca)));
@@ -199,11 +214,13 @@ fn certificate(texts: &Texts, node: &Policy) -> Result<Option<OwnCertificate>, C
         }
     };
     let chain: Vec<_> = cert.parse(pem::certificates)?.into_iter().map(|(_, one)| one).collect();
-    let (pair, dates) = check_port(node, chain, key.parse(pem::private_key)?, since_1970().as_secs())
-        .map_err(|(part, why)| match part {
-            "key" => key.bad(format!("it is no usable key of {}: {why}", cert.path)),
-            _ => cert.bad(why),
-        })?;
+    let (pair, dates) =
+        check_port(node, chain, key.parse(pem::private_key)?, since_1970().as_secs()).map_err(
+            |(part, why)| match part {
+                "key" => key.bad(format!("it is no usable key of {}: {why}", cert.path)),
+                _ => cert.bad(why),
+            },
+        )?;
     Ok(Some((Arc::new(SingleCertAndKey::from(pair)), dates)))
 }
 
@@ -215,7 +232,8 @@ fn client_ca(text: &str, provider: &Arc<CryptoProvider>) -> Result<ClientCa, Str
         cas.push(ca);
     }
     let dates = check_client_cas(&cas, since_1970().as_secs())?;
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build();
+    let verifier =
+        WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build();
     let verifier = verifier.map_err(|error| error.to_string())?;
     Ok(ClientCa { pem: text.into(), verifier, dates })
 }
@@ -241,7 +259,8 @@ impl Tls {
             .with_client_cert_verifier(verifier)
             .with_cert_resolver(certificate.clone());
         // No session is resumed: each connection is checked against the present certificates.
-        (server.send_tls13_tickets, server.session_storage) = (0, Arc::new(NoServerSessionStorage {}));
+        (server.send_tls13_tickets, server.session_storage) =
+            (0, Arc::new(NoServerSessionStorage {}));
         Arc::new(server)
     }
 }

@@ -15,8 +15,8 @@ use crate::log;
 use crate::net::renewal::{ExpiryWarnings, RenewalError};
 use crate::sync::lock;
 
-/// How often the files are read. A change counts when two reads in a row have found it, since files are
-/// replaced one after the other.
+/// How often the files are read. A change counts when two reads in a row have found it, since files
+/// are replaced one after the other.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Where the passwords and certificates of a port come from.
@@ -52,7 +52,10 @@ impl RedisFiles {
     }
 
     fn publish(&self, state: &State) {
-        self.wakeup.upgrade().into_iter().for_each(|wakeup| wakeup.renew(state.loaded.credentials()));
+        self.wakeup
+            .upgrade()
+            .into_iter()
+            .for_each(|wakeup| wakeup.renew(state.loaded.credentials()));
     }
 
     pub(super) fn users(&self) -> diskeyval_redis::Users {
@@ -74,12 +77,14 @@ impl RedisFiles {
         self.publish(state);
     }
 
-    /// Loads the files whenever they change, and warns before certificates expire, until the sender is
-    /// dropped.
+    /// Loads the files whenever they change, and warns before certificates expire, until the sender
+    /// is dropped.
     pub(super) fn watch(&self, stop: &Receiver<()>) {
         let (mut former, mut warnings) = (None, ExpiryWarnings::default());
         loop {
-            for event in warnings.due_for(self.certificates().iter().map(|certificate| ("", certificate))) {
+            for event in
+                warnings.due_for(self.certificates().iter().map(|certificate| ("", certificate)))
+            {
                 if let Event::CertExpires { whose, days_left } = event {
                     log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port \
                         expires: renew it");
@@ -121,10 +126,14 @@ impl PortFiles for RedisFiles {
 
     fn problem(&self) -> Option<String> {
         let errors = lock(&self.state).errors.clone();
-        let texts = Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
-        let unusable = (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")));
-        let expired = self.certificates().into_iter().find_map(|one| describe_expiry(&one.name, &one));
-        let expired = expired.map(|what| format!("{what}, and clients of the Redis port need it: renew it"));
+        let texts =
+            Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
+        let unusable =
+            (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")));
+        let expired =
+            self.certificates().into_iter().find_map(|one| describe_expiry(&one.name, &one));
+        let expired =
+            expired.map(|what| format!("{what}, and clients of the Redis port need it: renew it"));
         [expired, unusable].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
     }
 

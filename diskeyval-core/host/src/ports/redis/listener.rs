@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use diskeyval_proto::Instant;
 use diskeyval_proto::internal::{BuildIdHasher, Latencies};
-use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server};
+use diskeyval_redis::{
+    Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestId, SCRIPT_STACK, Server,
+};
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
@@ -52,8 +54,8 @@ const READ_BYTES: usize = 64 << 10;
 /// After an error, the next connection is accepted with this delay.
 const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// How many bytes are read and discarded before a connection is closed. With unread input, the close would
-/// discard the last reply.
+/// How many bytes are read and discarded before a connection is closed. With unread input, the
+/// close would discard the last reply.
 const MAX_DRAINED_BYTES: usize = 1 << 20;
 
 /// The node's thread sends a reply of at most so many bytes itself.
@@ -68,8 +70,8 @@ struct Client {
     is_readable: bool,
     /// Whether the client has closed its side. The poll reports that only once.
     is_finished: bool,
-    /// Whether a write has failed. The requests that have arrived are still carried out, and their replies
-    /// are dropped.
+    /// Whether a write has failed. The requests that have arrived are still carried out, and their
+    /// replies are dropped.
     is_gone: bool,
 }
 
@@ -99,7 +101,8 @@ struct Listener {
     accept_at: Option<Instant>,
 }
 
-/// The listeners of the Redis port and of the sentinel port, with the poll and the waker of their thread.
+/// The listeners of the Redis port and of the sentinel port, with the poll and the waker of their
+/// thread.
 pub(super) struct Sockets {
     poll: mio::Poll,
     listeners: Vec<TcpListener>,
@@ -125,8 +128,8 @@ impl Sockets {
     }
 }
 
-/// The waker of a single write. The node's thread sends the reply, so that the client does not wait until
-/// another thread has woken.
+/// The waker of a single write. The node's thread sends the reply, so that the client does not wait
+/// until another thread has woken.
 struct DirectReply {
     request: RequestId,
     listener: Weak<Mutex<Listener>>,
@@ -158,7 +161,9 @@ pub(super) fn serve(
     lock(&listener).accept_errors.count_in(shared.inbox.troubles.clone());
     lock(&listener).load = shared.inbox.redis_load.clone();
     shared.redis_callers.get_or_init(|| {
-        Box::new(move || weak.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default())
+        Box::new(move || {
+            weak.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default()
+        })
     });
     let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
     report_early_end(&shared.inbox.troubles, || {
@@ -170,7 +175,8 @@ pub(super) fn serve(
             lock(&listener).turn(&mut wait, &mut buffer, node);
         }
     });
-    // The node's thread may hold the last reference, and the sockets must be closed when this thread ends.
+    // The node's thread may hold the last reference, and the sockets must be closed when this
+    // thread ends.
     let mut listener = lock(&listener);
     listener.listeners.clear();
     listener.clients.clear();
@@ -181,7 +187,9 @@ fn report_early_end(troubles: &Troubles, serve: impl FnOnce() -> io::Result<()>)
     let why = match catch_unwind(AssertUnwindSafe(serve)) {
         Ok(Ok(())) => return,
         Ok(Err(error)) => io_error_text(&error),
-        Err(panic) => format!("this program has a bug: {}", crate::disk::worker::panic_message(&*panic)),
+        Err(panic) => {
+            format!("this program has a bug: {}", crate::disk::worker::panic_message(&*panic))
+        }
     };
     warn!(target: log::REDIS, "Redis clients are not served any more: {why}");
     troubles.set(
@@ -244,8 +252,8 @@ impl Listener {
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
         self.writable.dedup();
-        // Writing may unblock further requests of a client. They run in the next turn, after other clients
-        // were read.
+        // Writing may unblock further requests of a client. They run in the next turn, after other
+        // clients were read.
         for id in std::mem::take(&mut self.writable) {
             if self.write(id) && self.server.has_ended(id) {
                 self.stop_listening_if_node_ends(node);
@@ -258,7 +266,11 @@ impl Listener {
 
     /// Uses other users and certificates from now on. If the CA for clients has changed, closes the
     /// connections that it refuses.
-    fn use_credentials(&mut self, Credentials { users, tls, client_ca }: Credentials, buffer: &mut [u8]) {
+    fn use_credentials(
+        &mut self,
+        Credentials { users, tls, client_ca }: Credentials,
+        buffer: &mut [u8],
+    ) {
         self.server.set_users(users);
         self.tls = tls;
         let previous = std::mem::replace(&mut self.client_ca, client_ca.clone());
@@ -278,9 +290,9 @@ impl Listener {
         }
     }
 
-    /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection,
-    /// but not after a refused call. So this comes before a client is accepted, and before one is
-    /// disconnected.
+    /// Closes the listeners once the node refuses all calls. Libraries try again after a refused
+    /// connection, but not after a refused call. So this comes before a client is accepted, and
+    /// before one is disconnected.
     fn stop_listening_if_node_ends(&mut self, node: &Handle) {
         if node.shared().inbox.is_stopping() {
             self.listeners.clear();
@@ -302,11 +314,11 @@ impl Listener {
         }
     }
 
-    /// After a long pause, drops the requests of the clients that have left. Those clients may have repeated
-    /// them at another node.
+    /// After a long pause, drops the requests of the clients that have left. Those clients may have
+    /// repeated them at another node.
     ///
-    /// A poll that the pause has interrupted has no events, and only a later poll reports that an accepted
-    /// client has left.
+    /// A poll that the pause has interrupted has no events, and only a later poll reports that an
+    /// accepted client has left.
     #[cold]
     fn drop_departed(&mut self, wait: &mut PortWait, buffer: &mut [u8], now: Instant) {
         for _ in 0..MAX_POLLS_AFTER_PAUSE {
@@ -315,8 +327,12 @@ impl Listener {
             }
             self.note_events(wait, now);
         }
-        let departed: Vec<ClientId> =
-            self.clients.iter().filter(|(_, client)| client.is_finished).map(|(id, _)| *id).collect();
+        let departed: Vec<ClientId> = self
+            .clients
+            .iter()
+            .filter(|(_, client)| client.is_finished)
+            .map(|(id, _)| *id)
+            .collect();
         departed.into_iter().for_each(|id| self.close(id, buffer));
     }
 
@@ -325,7 +341,11 @@ impl Listener {
         if self.has_input() || self.server.has_work() {
             return Some(Duration::ZERO);
         }
-        self.accept_at.into_iter().chain(self.server.wakes_at()).min().map(|at| self.clock.until(at))
+        self.accept_at
+            .into_iter()
+            .chain(self.server.wakes_at())
+            .min()
+            .map(|at| self.clock.until(at))
     }
 
     fn note_event(&mut self, id: ClientId, event: &Event) {
@@ -354,7 +374,10 @@ impl Listener {
                 Ok(accepted) => accepted,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
                 Err(error)
-                    if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) =>
+                    if matches!(
+                        error.kind(),
+                        ErrorKind::Interrupted | ErrorKind::ConnectionAborted
+                    ) =>
                 {
                     continue;
                 }
@@ -390,9 +413,16 @@ impl Listener {
             self.next += 1;
             self.server.connect(
                 id,
-                Endpoints { client: address.to_string(), local: local.to_string(), is_sentinel: which == 1 },
+                Endpoints {
+                    client: address.to_string(),
+                    local: local.to_string(),
+                    is_sentinel: which == 1,
+                },
             );
-            self.clients.insert(id, Client { stream, is_readable: true, is_finished: false, is_gone: false });
+            self.clients.insert(
+                id,
+                Client { stream, is_readable: true, is_finished: false, is_gone: false },
+            );
             self.readable.push(id);
         }
     }
@@ -413,8 +443,9 @@ impl Listener {
                         .into_iter()
                         .for_each(|name| server.set_server_name(*id, name));
                     server.receive(*id, &buffer[..len]);
-                    client.is_readable =
-                        len == buffer.len() || client.is_finished || !client.stream.is_short_read_final();
+                    client.is_readable = len == buffer.len()
+                        || client.is_finished
+                        || !client.stream.is_short_read_final();
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -433,8 +464,8 @@ impl Listener {
         });
     }
 
-    /// Writes the replies of a client, as far as its socket accepts them. Returns `false` if it has to wait
-    /// for the socket, or for the next turn.
+    /// Writes the replies of a client, as far as its socket accepts them. Returns `false` if it has
+    /// to wait for the socket, or for the next turn.
     fn write(&mut self, id: ClientId) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return true };
         let mut sent = 0;
@@ -483,12 +514,16 @@ impl Listener {
         self.server.disconnect(id);
     }
 
-    /// Takes the result of a batch and sends a short reply. Runs on the node's thread, and so carries out no
-    /// request.
+    /// Takes the result of a batch and sends a short reply. Runs on the node's thread, and so
+    /// carries out no request.
     fn reply_directly(&mut self, request: RequestId) {
-        let Some(at) = self.pending.iter().position(|(number, _)| *number == request) else { return };
+        let Some(at) = self.pending.iter().position(|(number, _)| *number == request) else {
+            return;
+        };
         let waker = Waker::from(self.wakeup.clone());
-        let Poll::Ready(answer) = self.pending[at].1.as_mut().poll(&mut Context::from_waker(&waker)) else {
+        let Poll::Ready(answer) =
+            self.pending[at].1.as_mut().poll(&mut Context::from_waker(&waker))
+        else {
             return;
         };
         drop(self.pending.remove(at));
@@ -523,8 +558,8 @@ impl Listener {
         });
     }
 
-    /// Runs a long request on a thread of its own. The thread ends within the time limit of such a request, and
-    /// holds no handle of the node.
+    /// Runs a long request on a thread of its own. The thread ends within the time limit of such a
+    /// request, and holds no handle of the node.
     fn run_job(&mut self, number: RequestId, job: Job) {
         let ((sender, done), wakeup) = (channel(), self.wakeup.clone());
         let run = move || {
@@ -542,7 +577,8 @@ impl Listener {
     fn send_requests(&mut self, node: &Handle) -> usize {
         let asks = self.server.work();
         let mut waiting = 0;
-        // The writes of a busy key have a batch each, and the node's thread has no time to reply to them all.
+        // The writes of a busy key have a batch each, and the node's thread has no time to reply to
+        // them all.
         let is_single = asks.iter().filter(|(_, ask)| matches!(ask, Ask::Batch(_))).count() == 1;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {
@@ -576,7 +612,8 @@ impl Listener {
 
 /// Refuses a client above the limit of connections. Does not block.
 fn refuse(mut stream: TcpStream) {
-    // Closing a connection with unread data would discard the answer. The request may not be here yet.
+    // Closing a connection with unread data would discard the answer. The request may not be here
+    // yet.
     let _ = stream.read(&mut [0; 4096]);
     // The client may have left.
     let _ = stream.write(b"-ERR max number of clients reached\r\n");

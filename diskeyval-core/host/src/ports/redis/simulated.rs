@@ -56,12 +56,16 @@ impl SimulatedRedis {
 
     /// Adds a client. Each client needs a unique number.
     pub fn connect(&mut self, client: u64) {
-        let endpoints =
-            Endpoints { client: "simulated".into(), local: "simulated:1".into(), is_sentinel: false };
+        let endpoints = Endpoints {
+            client: "simulated".into(),
+            local: "simulated:1".into(),
+            is_sentinel: false,
+        };
         self.server.connect(ClientId(client), endpoints);
     }
 
-    /// Returns `true` if the server has ended the connection of a client. The client is removed then.
+    /// Returns `true` if the server has ended the connection of a client. The client is removed
+    /// then.
     #[doc(hidden)]
     pub fn take_closed(&mut self, client: u64) -> bool {
         let has_ended = self.server.has_ended(ClientId(client));
@@ -82,7 +86,8 @@ impl SimulatedRedis {
         self.server.receive(ClientId(client), bytes);
     }
 
-    /// Carries out all requests that are not blocked. `clock` is monotonic, and `now` is the time since 1970.
+    /// Carries out all requests that are not blocked. `clock` is monotonic, and `now` is the time
+    /// since 1970.
     pub fn poll(&mut self, clock: Duration, now: Duration, context: &mut Context<'_>) {
         self.server.set_time(Instant::ZERO + clock, now);
         loop {
@@ -102,8 +107,9 @@ impl SimulatedRedis {
                 self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
             }
-            self.pending
-                .extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, number, ask))));
+            self.pending.extend(
+                asks.into_iter().map(|(number, ask)| (number, send(&self.node, number, ask))),
+            );
         }
     }
 

@@ -18,7 +18,8 @@ pub(super) struct Stream {
     is_new: bool,
     is_name_taken: bool,
     accepted_at: UnixTime,
-    /// A CA that has come during the handshake. It has to accept the client before any request is read.
+    /// A CA that has come during the handshake. It has to accept the client before any request is
+    /// read.
     new_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
@@ -34,7 +35,8 @@ impl Stream {
         }
     }
 
-    /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
+    /// Returns whether a short read shows that the socket is empty. Unix then reports the next
+    /// byte.
     pub(super) fn is_short_read_final(&self) -> bool {
         self.tls.is_none() && cfg!(unix)
     }
@@ -52,11 +54,13 @@ impl Stream {
     }
 
     fn verify_with_new_ca(&mut self) -> io::Result<()> {
-        let Some(tls) = self.tls.as_ref().filter(|tls| !tls.is_handshaking()) else { return Ok(()) };
+        let Some(tls) = self.tls.as_ref().filter(|tls| !tls.is_handshaking()) else {
+            return Ok(());
+        };
         let Some(ca) = self.new_ca.take() else { return Ok(()) };
         let verified = match tls.peer_certificates() {
-            // A certificate that has expired since the handshake closes no connection, so an added CA must
-            // not either.
+            // A certificate that has expired since the handshake closes no connection, so an added
+            // CA must not either.
             Some([own, intermediates @ ..]) => ca
                 .verify_client_cert(own, intermediates, UnixTime::now())
                 .or_else(|_| ca.verify_client_cert(own, intermediates, self.accepted_at)),
@@ -89,7 +93,8 @@ impl Stream {
 }
 
 impl Read for Stream {
-    /// Reads from the socket once at most. `Interrupted` means that this has brought no request yet.
+    /// Reads from the socket once at most. `Interrupted` means that this has brought no request
+    /// yet.
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.is_new {
             self.check_first_byte(buffer)?;

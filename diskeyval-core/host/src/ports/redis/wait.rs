@@ -49,8 +49,8 @@ impl PortWait {
         self.poll(self.timeout)
     }
 
-    /// Takes the events that have arrived, and returns `true` if there are any. Then the wait must end: no
-    /// poll reports them again.
+    /// Takes the events that have arrived, and returns `true` if there are any. Then the wait must
+    /// end: no poll reports them again.
     ///
     /// # Errors
     /// The operating system no longer reports events.

@@ -9,7 +9,8 @@ use crate::error::io_error_text;
 use crate::log::{self, warn};
 use crate::sync::lock;
 
-/// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
+/// Wakes the thread when the node has answered, when there are other credentials, or when it is to
+/// end.
 pub(super) struct Wakeup {
     waker: mio::Waker,
     /// Coalesces wake-ups for answers only. A close and new credentials always wake the thread.
@@ -29,7 +30,8 @@ impl Wakeup {
         }
     }
 
-    /// Returns whether there may be answers. An answer that arrives after this call wakes the thread again.
+    /// Returns whether there may be answers. An answer that arrives after this call wakes the
+    /// thread again.
     pub(super) fn take_notification(&self) -> bool {
         self.is_notified.swap(false, Ordering::AcqRel)
     }
@@ -42,7 +44,8 @@ impl Wakeup {
         self.is_closed.load(Ordering::Acquire)
     }
 
-    /// Reports an answer. One wake-up serves all answers that arrive until the thread polls for them.
+    /// Reports an answer. One wake-up serves all answers that arrive until the thread polls for
+    /// them.
     pub(super) fn notify(&self) {
         if !self.is_notified.swap(true, Ordering::AcqRel) {
             self.wake_thread();

@@ -11,27 +11,29 @@ use crate::store::{Store, kind};
 
 /// # Status
 impl<A> Store<kind::Node<A>> {
-    /// Returns the address on which this node listens. If port 0 was configured, it has the real port.
+    /// Returns the address on which this node listens. If port 0 was configured, it has the real
+    /// port.
     pub fn local_addr(&self) -> SocketAddr {
         self.owner.as_ref().map_or(NO_ADDRESS, |owner| owner.local_addr)
     }
 
     /// Returns the address of the monitor, if one is configured
-    /// ([`Config::monitor`](diskeyval_proto::Config::monitor)). If port 0 was configured, it has the real
-    /// port.
+    /// ([`Config::monitor`](diskeyval_proto::Config::monitor)). If port 0 was configured, it has
+    /// the real port.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
         self.owner.as_ref()?.ports.monitor_addr()
     }
 
     /// Returns the address for Redis clients, if one is configured
-    /// ([`Config::redis`](diskeyval_proto::Config::redis)). If port 0 was configured, this has the real port.
+    /// ([`Config::redis`](diskeyval_proto::Config::redis)). If port 0 was configured, this has the
+    /// real port.
     pub fn redis_addr(&self) -> Option<SocketAddr> {
         self.owner.as_ref()?.ports.redis_addr()
     }
 
     /// Returns the address of the sentinel port, if one is configured
-    /// ([`Redis::sentinel`](diskeyval_proto::Redis::sentinel)). If port 0 was configured, this has the real
-    /// port.
+    /// ([`Redis::sentinel`](diskeyval_proto::Redis::sentinel)). If port 0 was configured, this has
+    /// the real port.
     pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
         self.owner.as_ref()?.ports.redis_sentinel_addr()
     }
@@ -44,8 +46,8 @@ impl<A> Store<kind::Node<A>> {
 
     /// Returns `true` if this node is the Raft leader, as far as it knows. Does not wait.
     ///
-    /// This is not a lock, because two nodes can return `true` for a while. For work that only one process
-    /// may do, use [`campaign`](Store::campaign) or [`lock`](Store::lock).
+    /// This is not a lock, because two nodes can return `true` for a while. For work that only one
+    /// process may do, use [`campaign`](Store::campaign) or [`lock`](Store::lock).
     #[doc(alias = "isLeader")]
     pub fn is_leader(&self) -> bool {
         self.handle.shared().published.read(|state| state.is_leader)
@@ -57,8 +59,8 @@ impl<A> Store<kind::Node<A>> {
         self.handle.leader_id()
     }
 
-    /// Returns `true` if this node is an admitted member (voter or learner) and knows of no membership change
-    /// in progress. Does not wait.
+    /// Returns `true` if this node is an admitted member (voter or learner) and knows of no
+    /// membership change in progress. Does not wait.
     ///
     /// For a readiness probe, use [`readiness`](Store::readiness) instead.
     pub fn ready(&self) -> bool {
@@ -70,17 +72,17 @@ impl<A> Store<kind::Node<A>> {
         self.handle.shared().published.read(NodeState::fault)
     }
 
-    /// Waits until this node has read its directory. [`start`](Store::start) does this by itself; call it
-    /// after [`with_driver`](Store::with_driver).
+    /// Waits until this node has read its directory. [`start`](Store::start) does this by itself;
+    /// call it after [`with_driver`](Store::with_driver).
     ///
     /// Before your service takes traffic, use [`wait_serving`](Store::wait_serving) instead.
     ///
-    /// Returns `Ok` at once for a memory-only node, and also if the node is stopped meanwhile: later calls
-    /// are then refused ([`Refusal::Stopped`](diskeyval_proto::Refusal::Stopped)).
+    /// Returns `Ok` at once for a memory-only node, and also if the node is stopped meanwhile:
+    /// later calls are then refused ([`Refusal::Stopped`](diskeyval_proto::Refusal::Stopped)).
     ///
     /// # Errors
-    /// The files in the directory belong to another node or cluster, or cannot be read. The node has then
-    /// stopped.
+    /// The files in the directory belong to another node or cluster, or cannot be read. The node
+    /// has then stopped.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
@@ -93,8 +95,8 @@ impl<A> Store<kind::Node<A>> {
     /// Before your service takes traffic, use [`wait_serving`](Store::wait_serving) instead.
     ///
     /// # Errors
-    /// - [`Refusal::NoQuorum`](diskeyval_proto::Refusal::NoQuorum): no leader was known in time. The error
-    ///   says what is wrong with each member.
+    /// - [`Refusal::NoQuorum`](diskeyval_proto::Refusal::NoQuorum): no leader was known in time.
+    ///   The error says what is wrong with each member.
     /// - [`Refusal::Stopped`](diskeyval_proto::Refusal::Stopped) or
     ///   [`Refusal::Halted`](diskeyval_proto::Refusal::Halted): the node has stopped.
     ///
@@ -105,7 +107,8 @@ impl<A> Store<kind::Node<A>> {
     }
 
     /// Waits until this node is an admitted member and knows of no membership change in progress
-    /// ([`ready`](Store::ready)). In a rolling restart, wait for this before you restart the next node.
+    /// ([`ready`](Store::ready)). In a rolling restart, wait for this before you restart the next
+    /// node.
     ///
     /// Before your service takes traffic, use [`wait_serving`](Store::wait_serving) instead.
     ///
@@ -120,8 +123,8 @@ impl<A> Store<kind::Node<A>> {
     /// ```
     ///
     /// # Errors
-    /// - [`Refusal::NotAdmitted`](diskeyval_proto::Refusal::NotAdmitted): the node was not ready in time. The
-    ///   error says what it waits for.
+    /// - [`Refusal::NotAdmitted`](diskeyval_proto::Refusal::NotAdmitted): the node was not ready in
+    ///   time. The error says what it waits for.
     /// - [`Refusal::Stopped`](diskeyval_proto::Refusal::Stopped) or
     ///   [`Refusal::Halted`](diskeyval_proto::Refusal::Halted): the node has stopped.
     ///

@@ -9,7 +9,9 @@ impl Cluster {
         (0..3).for_each(|node| self.world.nodes[node].engine = None);
         (0..3).for_each(|node| self.restart(node, 100 + node as u64));
         self.run(Duration::from_secs(3));
-        assert!(self.status(0).cluster_id.is_some_and(|present| Some(present) != self.client.cluster));
+        assert!(
+            self.status(0).cluster_id.is_some_and(|present| Some(present) != self.client.cluster)
+        );
     }
 
     /// Cuts a node off, and forces a new cluster there. The client reaches no node meanwhile.
@@ -19,12 +21,18 @@ impl Cluster {
         self.run(Duration::from_secs(4));
         self.world.ask(node, Request::Recover, WITHIN);
         self.run(Duration::from_secs(1));
-        assert!(self.status(node).cluster_id.is_some_and(|present| Some(present) != self.client.cluster));
+        assert!(
+            self.status(node)
+                .cluster_id
+                .is_some_and(|present| Some(present) != self.client.cluster)
+        );
     }
 
     fn error_of_a_read(&mut self) -> String {
         match self.answer(Request::Get { key: "k".into(), read: Read::Local }) {
-            Answer::Read(Err(error @ Error::Refused(Refusal::NoQuorum { .. }))) => error.to_string(),
+            Answer::Read(Err(error @ Error::Refused(Refusal::NoQuorum { .. }))) => {
+                error.to_string()
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -78,7 +86,9 @@ fn a_client_follows_a_recovery_and_does_not_go_back() {
 fn a_lease_ends_with_its_cluster() {
     let mut cluster = web();
     let ttl = Duration::from_secs(30);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else {
+        panic!()
+    };
     cluster.recover(0);
     (1..3).for_each(|node| cluster.world.nodes[node].engine = None);
     // This write names the lease, and has not left the client.
@@ -92,18 +102,28 @@ fn a_lease_ends_with_its_cluster() {
     assert_eq!(cluster.get("lock"), None);
 }
 
-/// A client of an earlier release keeps its leases and goes on to renew them. So a node has to know the difference.
+/// A client of an earlier release keeps its leases and goes on to renew them. So a node has to know
+/// the difference.
 #[test]
 fn a_node_takes_no_session_for_a_lease_and_no_lease_for_a_session() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
     let session = cluster.client.uplink.session.open.expect("it has written").id;
-    let ops = [Op::set("a", "1").expires(session), Op::lease(LeaseAction::Renew(session)), Op::set("b", "1")];
+    let ops = [
+        Op::set("a", "1").expires(session),
+        Op::lease(LeaseAction::Renew(session)),
+        Op::set("b", "1"),
+    ];
     let none = OpResult::NoSuchLease;
-    assert_eq!(cluster.batch(Batch::from(ops).independent()).ok(), Some([none, none, OpResult::Set].into()));
+    assert_eq!(
+        cluster.batch(Batch::from(ops).independent()).ok(),
+        Some([none, none, OpResult::Set].into())
+    );
 
     let ttl = Duration::from_secs(30);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else {
+        panic!()
+    };
     assert!(cluster.batch(Op::set("lock", "mine").expires(lease)).is_ok());
     let now = cluster.world.now;
     let open = cluster.client.uplink.session.open.as_mut().expect("it has written");

@@ -7,7 +7,8 @@ fn instance(cluster: &mut Cluster, name: &str, seed: u64) {
     cluster.replace_client(seed);
 }
 
-/// A write of the first process is late at its node, and the next process uses another node. Returns the last value.
+/// A write of the first process is late at its node, and the next process uses another node.
+/// Returns the last value.
 fn after_a_late_write(first: &str, next: &str) -> Option<String> {
     let mut cluster = web();
     instance(&mut cluster, first, 10);
@@ -42,11 +43,17 @@ fn the_leases_of_a_former_process_live_as_long_as_without_it() {
     let mut cluster = web();
     instance(&mut cluster, "a", 10);
     let ttl = Duration::from_secs(10);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else {
+        panic!()
+    };
     assert!(cluster.batch(Op::set("lock", "mine").expires(lease)).is_ok());
     instance(&mut cluster, "a", 11);
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
-    assert_eq!(cluster.get("lock").as_deref(), Some("mine"), "its process may be alive, and rely on it");
+    assert_eq!(
+        cluster.get("lock").as_deref(),
+        Some("mine"),
+        "its process may be alive, and rely on it"
+    );
     cluster.run(Duration::from_secs(12));
     assert_eq!(cluster.get("lock"), None);
 }

@@ -51,7 +51,10 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
         let inbox = &mut cluster.world.nodes[leader].inbox;
         inbox.push(Input::Opened { conn, who, origin: Origin::Accepted });
         let mut bytes = bytes::BytesMut::new();
-        write_client(&mut bytes, ClientMessage::Hello { versions: (1, highest), key: ClientKey(7) });
+        write_client(
+            &mut bytes,
+            ClientMessage::Hello { versions: (1, highest), key: ClientKey(7) },
+        );
         inbox.push(Input::Received { conn, bytes: bytes.freeze() });
     }
     cluster.run(Duration::from_millis(50));
@@ -64,7 +67,8 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
                 decoder.push(bytes.clone());
             }
         }
-        Frame::parse(&decoder.next().expect("a good frame").expect("an answer")).expect("a good message")
+        Frame::parse(&decoder.next().expect("a good frame").expect("an answer"))
+            .expect("a good message")
     };
     assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 7, .. })));
     assert!(
@@ -74,9 +78,13 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
 
 #[test]
 fn the_goodbye_of_a_node_that_is_too_old_gets_the_remedy_once() {
-    let of_old_node = "it speaks versions 7 to 7 of the protocol, and this node none of them".into();
+    let of_old_node =
+        "it speaks versions 7 to 7 of the protocol, and this node none of them".into();
     for text in [of_old_node, CloseReason::Version { theirs: (1, 6) }.to_string()] {
-        assert_eq!(CloseReason::of_goodbye(text).to_string().matches("upgrade the older program").count(), 1);
+        assert_eq!(
+            CloseReason::of_goodbye(text).to_string().matches("upgrade the older program").count(),
+            1
+        );
     }
 }
 
@@ -89,7 +97,10 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
     let own = cluster.status(cluster.link().expect("a connection").1);
     assert_eq!((&told.node_id, told.keys, told.state_bytes), (&own.node_id, 1, own.state_bytes));
     assert!(
-        told.members.iter().map(|member| (member.version.is_some(), member.lag)).eq([(true, Some(0)); 3])
+        told.members
+            .iter()
+            .map(|member| (member.version.is_some(), member.lag))
+            .eq([(true, Some(0)); 3])
     );
     assert!(
         matches!(told.revision_ages.of(told.last_applied.0), crate::types::Age::About(age) if age.as_secs() >= 1)
@@ -97,7 +108,10 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
 
     cluster.client.questions.repeat_all(6);
     let refused = cluster.answer(Request::Status);
-    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))), "{refused:?}");
+    assert!(
+        matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))),
+        "{refused:?}"
+    );
 }
 
 #[test]
@@ -107,9 +121,14 @@ fn a_removed_node_sends_its_client_away_before_it_has_applied_the_removal() {
     let node = cluster.connect_to(|node| node != leader);
     // Without an acknowledgement, the leader tells the node nothing of the commit.
     cluster.late = Some(node);
-    let request =
-        Request::ChangeMembers { change: crate::MemberChange::Remove { node: cluster.status(node).node_id } };
-    cluster.world.nodes[leader].inbox.push(Input::Ask { ticket: Ticket(1), request, budget: WITHIN });
+    let request = Request::ChangeMembers {
+        change: crate::MemberChange::Remove { node: cluster.status(node).node_id },
+    };
+    cluster.world.nodes[leader].inbox.push(Input::Ask {
+        ticket: Ticket(1),
+        request,
+        budget: WITHIN,
+    });
     cluster.run(Duration::from_millis(200));
     assert!(cluster.status(node).last_applied < cluster.status(leader).last_applied);
     assert!(cluster.link().is_none_or(|(_, present)| present != node));
@@ -142,7 +161,11 @@ fn a_frozen_node_is_called_silent_and_one_without_a_quorum_is_not() {
         *if is_frozen { &mut cluster.frozen } else { &mut cluster.late } = Some(node);
         // The time limit of production, which ends when the client gives its node up.
         let request = Request::Get { key: "k".into(), read: Read::Linearizable };
-        cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget: Duration::from_secs(2) });
+        cluster.inbox.push(Input::Ask {
+            ticket: Ticket(0),
+            request,
+            budget: Duration::from_secs(2),
+        });
         let Answer::Read(Err(error)) = cluster.answer_to(Ticket(0)) else { panic!() };
         assert!(matches!(error, Error::Refused(Refusal::NoQuorum { .. })));
         let says = |reason: CloseReason| error.to_string().contains(&reason.to_string());
@@ -165,7 +188,11 @@ fn a_node_without_a_leader_sends_a_waiting_client_on_and_keeps_an_idle_one() {
         if waits {
             // The time limit of production.
             let request = Request::Batch(Op::set("k", "2").into());
-            cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget: Duration::from_secs(2) });
+            cluster.inbox.push(Input::Ask {
+                ticket: Ticket(0),
+                request,
+                budget: Duration::from_secs(2),
+            });
             let answer = cluster.answer_to(Ticket(0));
             assert!(matches!(answer, Answer::Batched(Ok(_))), "{answer:?}");
         } else {

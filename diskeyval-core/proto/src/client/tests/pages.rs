@@ -17,12 +17,21 @@ fn the_next_page_is_never_of_another_scan() {
     cluster.fill("a", 15);
     cluster.fill("b", 15);
     let node = cluster.connect_to(|_| true);
-    let next =
-        cluster.page(KeyRange::prefix("a").into()).expect("the first page").next.expect("there is more");
+    let next = cluster
+        .page(KeyRange::prefix("a").into())
+        .expect("the first page")
+        .next
+        .expect("there is more");
     let second = cluster.page(next).expect("the second page");
-    assert_eq!((second.pairs.len(), &keys(&second)[0][..1], second.next.is_none()), (500, &b"a"[..], true));
-    let next =
-        cluster.page(KeyRange::prefix("a").into()).expect("the first page").next.expect("there is more");
+    assert_eq!(
+        (second.pairs.len(), &keys(&second)[0][..1], second.next.is_none()),
+        (500, &b"a"[..], true)
+    );
+    let next = cluster
+        .page(KeyRange::prefix("a").into())
+        .expect("the first page")
+        .next
+        .expect("there is more");
     cluster.connect_to(|other| other != node);
     // Nodes number the pages from 1 on, so this one has a page with the same number soon.
     for _ in 0..3 {
@@ -36,8 +45,11 @@ fn the_next_page_is_never_of_another_scan() {
 fn the_next_page_is_never_of_another_client() {
     let mut cluster = web();
     cluster.fill("a", 15);
-    let next =
-        cluster.page(KeyRange::prefix("a").into()).expect("the first page").next.expect("there is more");
+    let next = cluster
+        .page(KeyRange::prefix("a").into())
+        .expect("the first page")
+        .next
+        .expect("there is more");
     assert!(is_to_begin_again(next.check()), "a node cannot continue it");
     cluster.replace_client(10);
     cluster.page(KeyRange::prefix("a").into()).expect("the first page");
@@ -47,7 +59,8 @@ fn the_next_page_is_never_of_another_client() {
 #[test]
 fn a_page_of_a_node_is_continued_by_a_client() {
     let mut cluster = web();
-    let keys = ["a", "b", "c"].map(|key| (key.into(), Versioned { value: "v".into(), revision: 1 }));
+    let keys =
+        ["a", "b", "c"].map(|key| (key.into(), Versioned { value: "v".into(), revision: 1 }));
     let first = crate::kv::View::of(keys, 7.into()).scan(&Scan::from(KeyRange::all()).limit(2));
     let second = cluster.page(first.next.expect("there is more")).expect("it needs no node");
     assert_eq!((second.revision, second.pairs.len()), (7, 1));
@@ -86,7 +99,10 @@ fn reads_of_several_pages_end_however_many_there_are() {
             .collect();
         for ticket in tickets {
             let answer = cluster.answer_to(ticket);
-            assert!(matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 3000), "{answer:?}");
+            assert!(
+                matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 3000),
+                "{answer:?}"
+            );
         }
     }
 }
@@ -161,23 +177,32 @@ fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
     for key in ["a", "b"] {
         cluster.batch(Op::set(key, alloc::vec![0; 1 << 20])).expect("a write");
     }
-    let mut look_up =
-        |keys: Vec<Bytes>| match cluster.answer(Request::LookUp(keys, Vec::new(), Read::Linearizable)) {
-            Answer::LookedUp(Ok(found)) => found.keys,
-            other => panic!("{other:?}"),
-        };
+    let mut look_up = |keys: Vec<Bytes>| match cluster.answer(Request::LookUp(
+        keys,
+        Vec::new(),
+        Read::Linearizable,
+    )) {
+        Answer::LookedUp(Ok(found)) => found.keys,
+        other => panic!("{other:?}"),
+    };
     let found = look_up(["a", "b", "c"].map(Bytes::from).into());
     assert!(matches!(found[..], [Lookup::Found(_), Lookup::LeftOut, Lookup::Absent]));
     assert_eq!(look_up(alloc::vec!["c".into(); 20_000]).len(), 16_384);
     assert_eq!(look_up(alloc::vec![alloc::vec![0; 4093].into(); 300]).len(), 256);
 }
 
-/// Begins so many scans of three pages at once, and reads each to its end. `meanwhile` runs before each step. Returns the errors.
-fn scan_at_once(cluster: &mut Cluster, scans: usize, mut meanwhile: impl FnMut(&mut Cluster)) -> Vec<Error> {
+/// Begins so many scans of three pages at once, and reads each to its end. `meanwhile` runs before
+/// each step. Returns the errors.
+fn scan_at_once(
+    cluster: &mut Cluster,
+    scans: usize,
+    mut meanwhile: impl FnMut(&mut Cluster),
+) -> Vec<Error> {
     let ask = |cluster: &mut Cluster, scan| {
         cluster.ask(Request::Scan { scan: Box::new(scan), read: Read::Linearizable })
     };
-    (0..scans).for_each(|_| _ = ask(cluster, Scan::from(KeyRange::between("a0000", "a0003")).limit(1)));
+    (0..scans)
+        .for_each(|_| _ = ask(cluster, Scan::from(KeyRange::between("a0000", "a0003")).limit(1)));
     let (mut left, mut errors) = (scans, Vec::new());
     while left > 0 {
         meanwhile(cluster);

@@ -54,7 +54,8 @@ fn beside_the_release_before_a_client_is_told_why_and_keeps_its_connection() {
         let link = cluster.link();
         let error = cluster.batch(Op::append("feed/", "a")).expect_err("n3 does not understand it");
         assert!(
-            matches!(error, Error::Refused(Refusal::NotYet { .. })) && error.to_string().contains(why),
+            matches!(error, Error::Refused(Refusal::NotYet { .. }))
+                && error.to_string().contains(why),
             "{error}"
         );
         assert_eq!(
@@ -73,12 +74,18 @@ fn a_read_of_at_least_a_revision_is_local_once_the_node_has_that() {
     let node = cluster.link().expect("a connection").1;
     let applied = cluster.status(node).last_applied.0;
     let barriers = |cluster: &Cluster| {
-        cluster.world.nodes[node].engine.as_ref().expect("it runs").metrics().read_barriers_requested
+        cluster.world.nodes[node]
+            .engine
+            .as_ref()
+            .expect("it runs")
+            .metrics()
+            .read_barriers_requested
     };
     // A revision that does not exist neither hangs, nor slows the next read.
     for (revision, round_trips) in [(applied, 0), (u64::MAX, 1), (applied, 0)] {
         let before = barriers(&cluster);
-        let answer = cluster.answer(Request::Get { key: "k".into(), read: Read::AtLeast(revision) });
+        let answer =
+            cluster.answer(Request::Get { key: "k".into(), read: Read::AtLeast(revision) });
         assert!(matches!(answer, Answer::Read(Ok(Some(_)))), "{answer:?}");
         assert_eq!(barriers(&cluster) - before, round_trips);
     }
@@ -98,7 +105,9 @@ fn a_read_beyond_the_largest_frame_is_refused_and_keeps_the_connection() {
     let is_too_large = |error| matches!(error, Error::Refused(Refusal::TooLarge { .. }));
     let Answer::Read(Err(error)) = cluster.answer(get(3 << 20)) else { panic!("it is refused") };
     assert!(is_too_large(error));
-    let Answer::Scanned(Err(error)) = cluster.answer(scan(3 << 20)) else { panic!("it is refused") };
+    let Answer::Scanned(Err(error)) = cluster.answer(scan(3 << 20)) else {
+        panic!("it is refused")
+    };
     assert!(is_too_large(error));
     assert_eq!(cluster.client.uplink.connections, connections);
 }

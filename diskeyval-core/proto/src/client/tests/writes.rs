@@ -6,14 +6,21 @@ use crate::types::{BatchResult, LeaseId};
 /// The lease of a program that holds a lock.
 fn locked(cluster: &mut Cluster) -> LeaseId {
     let ttl = Duration::from_secs(30);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else {
+        panic!()
+    };
     assert!(cluster.batch(Op::set("lock", "mine").expires(lease)).is_ok());
     lease
 }
 
 /// Returns the number of keys, as the nodes have them.
 fn keys(cluster: &Cluster) -> Vec<usize> {
-    cluster.world.nodes.iter().filter_map(|node| Some(node.engine.as_ref()?.status().keys)).collect()
+    cluster
+        .world
+        .nodes
+        .iter()
+        .filter_map(|node| Some(node.engine.as_ref()?.status().keys))
+        .collect()
 }
 
 #[test]
@@ -70,7 +77,8 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
 fn the_answer_to_a_write_has_the_value_that_is_read_back() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("k", "v")).is_ok());
-    let result = cluster.answer(Request::Batch([Op::expire("k", WITHIN), Op::read_back("k")].into()));
+    let result =
+        cluster.answer(Request::Batch([Op::expire("k", WITHIN), Op::read_back("k")].into()));
     assert!(matches!(result, Answer::Batched(Ok(result)) if result.value == Some("v".into())));
 }
 
@@ -79,12 +87,16 @@ fn a_write_beyond_the_largest_frame_is_refused_and_disturbs_no_other() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("largest", alloc::vec![1; 1 << 20])).is_ok());
     let connections = cluster.client.uplink.connections;
-    let [before, large, after] =
-        [1, 3 << 20, 1].map(|len| cluster.ask(Request::Batch(Op::set("k", alloc::vec![1; len]).into())));
-    let Answer::Batched(Err(Error::Refused(why))) = cluster.answer_to(large) else { panic!("it is refused") };
+    let [before, large, after] = [1, 3 << 20, 1]
+        .map(|len| cluster.ask(Request::Batch(Op::set("k", alloc::vec![1; len]).into())));
+    let Answer::Batched(Err(Error::Refused(why))) = cluster.answer_to(large) else {
+        panic!("it is refused")
+    };
     assert!(alloc::format!("{why}").contains("or 1048576 for a value"), "{why}");
     assert!(
-        [before, after].into_iter().all(|write| matches!(cluster.answer_to(write), Answer::Batched(Ok(_))))
+        [before, after]
+            .into_iter()
+            .all(|write| matches!(cluster.answer_to(write), Answer::Batched(Ok(_))))
     );
     assert_eq!(cluster.client.uplink.connections, connections);
 }

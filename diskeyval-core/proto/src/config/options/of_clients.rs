@@ -33,14 +33,19 @@ fn bad(option: &str, why: impl ToString) -> ConfigError {
 }
 
 fn of_variables(variables: &Variables) -> Result<ClientConfig, ConfigError> {
-    let required =
-        |option, what: &str| variables.get(option).ok_or_else(|| bad(option, format!("set it to {what}")));
+    let required = |option, what: &str| {
+        variables.get(option).ok_or_else(|| bad(option, format!("set it to {what}")))
+    };
     let nodes = required("connect", "HOST:PORT of a node")?;
     let sources = ["secret-file", "secret", "certs", "cert"];
     let mut given = sources.into_iter().filter_map(|option| Some((option, variables.get(option)?)));
     let (source, value) = given.next().ok_or_else(|| {
-        let others = "or set DISKEYVAL_CERT, DISKEYVAL_KEY and DISKEYVAL_CA, or DISKEYVAL_SECRET_FILE";
-        bad("certs", format!("set it to the directory with the certificate of this client, {others}"))
+        let others =
+            "or set DISKEYVAL_CERT, DISKEYVAL_KEY and DISKEYVAL_CA, or DISKEYVAL_SECRET_FILE";
+        bad(
+            "certs",
+            format!("set it to the directory with the certificate of this client, {others}"),
+        )
     })?;
     if let Some((second, _)) = given.next() {
         return Err(bad(second, format!("{} is set, too: remove one of them", name_of(source))));
@@ -83,16 +88,23 @@ mod tests {
 
     fn read(text: &str) -> Result<ClientConfig, ConfigError> {
         let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
-        of_variables(&Variables::of(pairs.map(|(name, value)| (format!("DISKEYVAL_{name}"), value))))
+        of_variables(&Variables::of(
+            pairs.map(|(name, value)| (format!("DISKEYVAL_{name}"), value)),
+        ))
     }
 
     #[test]
     fn variables_give_the_options_of_the_command() {
-        let json = |text| serde_json::to_string(&read(text).expect("good variables")).expect("JSON");
+        let json =
+            |text| serde_json::to_string(&read(text).expect("good variables")).expect("JSON");
         let all = json("CONNECT=a:1,[::1]:2 NAME=web CERTS=c TIMEOUT_MS=3s INSTANCE=pod-1 SECRET=");
-        for part in
-            [r#""web","nodes":["a:1","[::1]:2"]"#, "c/client-web-key.pem", "c/ca.pem", ":3000", "pod-1"]
-        {
+        for part in [
+            r#""web","nodes":["a:1","[::1]:2"]"#,
+            "c/client-web-key.pem",
+            "c/ca.pem",
+            ":3000",
+            "pod-1",
+        ] {
             assert!(all.contains(part), "{all}");
         }
         assert!(

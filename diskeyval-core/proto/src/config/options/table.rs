@@ -1,4 +1,5 @@
-//! All named options. A new one is a field of the configuration, and a row here: its flag, variable and help follow from the row.
+//! All named options. A new one is a field of the configuration, and a row here: its flag, variable
+//! and help follow from the row.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,7 +8,9 @@ use alloc::vec::Vec;
 use super::Unusable::Needs;
 use super::values::{bytes, items, number, peer, time};
 use super::{NodeOption, Unusable};
-use crate::config::{ClientAccess, Config, Discovery, Persistence, Redis, RedisTls, Secret, TlsFiles};
+use crate::config::{
+    ClientAccess, Config, Discovery, Persistence, Redis, RedisTls, Secret, TlsFiles,
+};
 use crate::types::{Address, ID_OF_ALONE, NodeId, is_zone};
 
 macro_rules! options {
@@ -176,7 +179,8 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
 };
 
 fn discover(config: &mut Config, names: &str) -> Result<(), Unusable> {
-    let Config { host, port, discovery, .. } = Config::discover(&items(names).collect::<Vec<_>>().join(","))?;
+    let Config { host, port, discovery, .. } =
+        Config::discover(&items(names).collect::<Vec<_>>().join(","))?;
     if config.port == 0 {
         (config.host, config.port) = (host, port);
     }
@@ -187,7 +191,8 @@ fn discover(config: &mut Config, names: &str) -> Result<(), Unusable> {
     Ok(())
 }
 
-/// Also raises the limits that such a write has to pass, even those of a file. Their own options are applied later.
+/// Also raises the limits that such a write has to pass, even those of a file. Their own options
+/// are applied later.
 fn set_largest_write(config: &mut Config, key: usize, value: usize) {
     (config.limits.max_key, config.limits.max_value) = (key, value);
     // The check of the limits refuses more.
@@ -228,8 +233,11 @@ fn set_secret(config: &mut Config, secret: Secret) {
 /// Takes the certificate files of the node's id from a directory, in place of other credentials.
 pub fn use_certificates(config: &mut Config, dir: &str) {
     let (dir, id) = (dir.trim_end_matches('/'), &config.node_id);
-    let mut files =
-        TlsFiles::at(&format!("{dir}/{id}.pem"), &format!("{dir}/{id}-key.pem"), &format!("{dir}/ca.pem"));
+    let mut files = TlsFiles::at(
+        &format!("{dir}/{id}.pem"),
+        &format!("{dir}/{id}-key.pem"),
+        &format!("{dir}/ca.pem"),
+    );
     files.look_every = config.tls_files.as_ref().unwrap_or(&files).look_every;
     (config.tls, config.tls_files, config.secret) = (None, Some(files), None);
 }

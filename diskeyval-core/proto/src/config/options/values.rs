@@ -48,8 +48,8 @@ pub(super) fn number<T: FromStr>(text: &str) -> Result<T, &'static str> {
     text.parse().map_err(|_| "give a whole number in the range of this option")
 }
 
-/// Parses a number of bytes. `K`, `M`, `G` and `T` are powers of 1000, and with an `i` of 1024. A `B` may
-/// follow.
+/// Parses a number of bytes. `K`, `M`, `G` and `T` are powers of 1000, and with an `i` of 1024. A
+/// `B` may follow.
 pub(super) fn bytes<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
     let unit = |unit: &str| {
         let unit = unit.strip_suffix('b').unwrap_or(unit);
@@ -84,8 +84,8 @@ pub fn time(text: &str) -> Result<Duration, &'static str> {
         .ok_or("give a number of milliseconds, or a time such as 250ms, 10s or 2m")
 }
 
-/// Returns a number times its unit. The smallest unit has no fractions: `1.5` is more likely meant as seconds
-/// or gigabytes.
+/// Returns a number times its unit. The smallest unit has no fractions: `1.5` is more likely meant
+/// as seconds or gigabytes.
 fn scaled(text: &str, unit: impl Fn(&str) -> Option<u64>) -> Option<u64> {
     let (number, name) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let (number, unit) = (number.trim(), unit(&name.to_ascii_lowercase())?);
@@ -104,8 +104,13 @@ mod tests {
         let sizes = ["1000", "512Mi", "512 MiB", "1.5Gi", "2GB", "64k"].map(bytes::<u64>);
         assert_eq!(sizes, [1000, 512 << 20, 512 << 20, 3 << 29, 2_000_000_000, 64_000].map(Ok));
         let times = ["250", "250ms", "10s", "0.5s", "2m", "1h"].map(time);
-        assert_eq!(times, [250, 250, 10_000, 500, 120_000, 3_600_000].map(Duration::from_millis).map(Ok));
-        for wrong in ["", "m", "-1", "1.5", "1,5m", "1i", "1e3", "1m30s", "1.2.3m", "18446744073709551615m"] {
+        assert_eq!(
+            times,
+            [250, 250, 10_000, 500, 120_000, 3_600_000].map(Duration::from_millis).map(Ok)
+        );
+        for wrong in
+            ["", "m", "-1", "1.5", "1,5m", "1i", "1e3", "1m30s", "1.2.3m", "18446744073709551615m"]
+        {
             assert!(bytes::<u64>(wrong).is_err() && time(wrong).is_err(), "{wrong}");
         }
     }

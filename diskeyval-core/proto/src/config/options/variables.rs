@@ -11,8 +11,8 @@ use crate::types::ConfigError;
 
 const PREFIX: &str = "DISKEYVAL_";
 
-/// The options that only the command and clients read. A container has one environment for its node and for
-/// `ctl`.
+/// The options that only the command and clients read. A container has one environment for its node
+/// and for `ctl`.
 pub const OF_THE_COMMAND: [&str; 11] = [
     "config",
     "log",
@@ -31,7 +31,8 @@ pub const OF_THE_COMMAND: [&str; 11] = [
 struct Protection {
     name: &'static str,
     options: &'static [&'static str],
-    /// What other programs have in the names of such variables, after `REDIS`. A name ends with `_`.
+    /// What other programs have in the names of such variables, after `REDIS`. A name ends with
+    /// `_`.
     parts: &'static [&'static str],
 }
 
@@ -53,8 +54,8 @@ const CLIENT_CA: Protection = Protection {
     parts: &["_CA_", "CLIENTCA", "CACERT", "CAFILE", "MTLS", "AUTH_CLIENTS"],
 };
 
-/// The beginnings of variables that are no options: `lock` sets the first one, and the others belong to the
-/// demo and to tests.
+/// The beginnings of variables that are no options: `lock` sets the first one, and the others
+/// belong to the demo and to tests.
 const NO_OPTIONS: [&str; 9] = [
     "LOCK_TOKEN",
     "DEMO_",
@@ -111,22 +112,30 @@ impl Variables {
                 _ if option.is_list() => text.flat_map(values::items).collect(),
                 _ => text.collect(),
             };
-            texts.into_iter().map(move |text| Given { option, value: text.into(), is_variable: true })
+            texts.into_iter().map(move |text| Given {
+                option,
+                value: text.into(),
+                is_variable: true,
+            })
         };
         NodeOption::all().flat_map(of_option).collect()
     }
 
-    /// Returns a warning for each variable that is probably a mistake. None of them has a value, which may be
-    /// a secret.
+    /// Returns a warning for each variable that is probably a mistake. None of them has a value,
+    /// which may be a secret.
     pub fn warnings(&self) -> Vec<String> {
         let known: Vec<String> =
             NodeOption::all().map(NodeOption::name).chain(OF_THE_COMMAND).map(name_of).collect();
         let warning = |(name, value): (&String, &String)| {
             if known.contains(name) {
-                let is_quoted =
-                    ['"', '\''].iter().any(|mark| value.starts_with(*mark) && value.ends_with(*mark));
+                let is_quoted = ['"', '\'']
+                    .iter()
+                    .any(|mark| value.starts_with(*mark) && value.ends_with(*mark));
                 return is_quoted.then(|| {
-                    format!("the value of {name} has quotation marks around it, which count as a part of it")
+                    format!(
+                        "the value of {name} has quotation marks around it, which count as a part \
+                         of it"
+                    )
                 });
             }
             if let Some(removed) = REMOVED.iter().find(|removed| name_of(removed.flag) == *name) {
@@ -143,7 +152,8 @@ impl Variables {
     /// certificates of clients.
     ///
     /// # Errors
-    /// [`ConfigError::BadVariable`] if the port lacks one, and a variable is or resembles an option for it.
+    /// [`ConfigError::BadVariable`] if the port lacks one, and a variable is or resembles an option
+    /// for it.
     pub fn check_redis_port(&self, config: &Config) -> Result<(), ConfigError> {
         let Some(redis) = &config.redis else { return Ok(()) };
         let has_client_ca = redis.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
@@ -168,11 +178,12 @@ impl Variables {
             (missing.name, Vec::from_iter(missing.options.iter().map(|option| name_of(option))));
         let why = match options.contains(name) {
             true => format!(
-                "the program sets a Redis port without {what}: give that port {what}, or remove the variable"
+                "the program sets a Redis port without {what}: give that port {what}, or remove \
+                 the variable"
             ),
             false => format!(
-                "it is no option, so the Redis port would have no {what}: remove it, or correct it to one of \
-                 {}",
+                "it is no option, so the Redis port would have no {what}: remove it, or correct \
+                 it to one of {}",
                 options.join(", ")
             ),
         };
@@ -181,7 +192,8 @@ impl Variables {
 }
 
 impl Protection {
-    /// Returns `true` for one of its options, for one with a slip, and for the names that other programs use.
+    /// Returns `true` for one of its options, for one with a slip, and for the names that other
+    /// programs use.
     fn is_meant_by(&self, name: &str) -> bool {
         let has_part = |rest: &str| self.parts.iter().any(|part| format!("{rest}_").contains(part));
         let is_other_option = || {
@@ -194,11 +206,13 @@ impl Protection {
     }
 }
 
-/// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service whose name begins with
-/// `diskeyval`.
+/// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service whose name begins
+/// with `diskeyval`.
 fn is_set_by_others(name: &str, value: &str) -> bool {
-    let has_port_number =
-        name.split("_PORT_").skip(1).any(|rest| rest.starts_with(|char: char| char.is_ascii_digit()));
+    let has_port_number = name
+        .split("_PORT_")
+        .skip(1)
+        .any(|rest| rest.starts_with(|char: char| char.is_ascii_digit()));
     let is_of_service = has_port_number
         || name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")
@@ -230,13 +244,14 @@ pub(super) fn environment() -> impl Iterator<Item = (String, String)> {
 
 impl Config {
     /// Reads the options of `diskeyval node` from variables: `DISKEYVAL_DISCOVER` for `--discover`,
-    /// `DISKEYVAL_SECRET_FILE` for `--secret-file`, and so on. Sizes and times may have units, as `512Mi` and
-    /// `10s`. Empty variables are ignored, and so are those that Kubernetes makes of a service called
-    /// `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that has no effect.
+    /// `DISKEYVAL_SECRET_FILE` for `--secret-file`, and so on. Sizes and times may have units, as
+    /// `512Mi` and `10s`. Empty variables are ignored, and so are those that Kubernetes makes of a
+    /// service called `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that
+    /// has no effect.
     ///
-    /// What the program sets afterwards overrides a variable, and the node logs a warning for that, too. It
-    /// does not start if a variable without effect would leave the Redis port without TLS or passwords, or a
-    /// new node's data outside the directory that was meant.
+    /// What the program sets afterwards overrides a variable, and the node logs a warning for that,
+    /// too. It does not start if a variable without effect would leave the Redis port without TLS
+    /// or passwords, or a new node's data outside the directory that was meant.
     ///
     /// # Errors
     /// [`ConfigError::BadVariable`], which names the variable.
@@ -265,13 +280,14 @@ impl Config {
         variables: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
     ) -> Result<Config, ConfigError> {
         let variables = Variables::of(variables);
-        let mut config = Config { warnings: variables.warnings(), ..Config::new(Discovery::DRAWN_ID)? };
+        let mut config =
+            Config { warnings: variables.warnings(), ..Config::new(Discovery::DRAWN_ID)? };
         let given = variables.given();
         for (one, why) in apply(&mut config, &given) {
             let (name, text) = (name_of(one.option.name()), one.explain(&why));
             match why {
-                // Released programs start with such variables. Not so with a number of voters, which would be
-                // a false promise.
+                // Released programs start with such variables. Not so with a number of voters,
+                // which would be a false promise.
                 Unusable::Needs(_) if one.option.name() != "voters" => {
                     config.warnings.push(format!("{name} has no effect: {text}"))
                 }
@@ -279,7 +295,9 @@ impl Config {
             }
         }
         if variables.get("config").is_some() {
-            config.warnings.push("DISKEYVAL_CONFIG has no effect: only the command reads such a file".into());
+            config
+                .warnings
+                .push("DISKEYVAL_CONFIG has no effect: only the command reads such a file".into());
         }
         if !config.alone && config.discovery.is_none() && variables.get("id").is_none() {
             let why = "set it to HOST:PORT of a name that lists all replicas. For one replica in \
@@ -305,8 +323,9 @@ mod tests {
     #[test]
     fn the_variables_of_a_kubernetes_service_are_ignored() {
         let config = read(
-            "DISKEYVAL_DISCOVER=app:8050\nDISKEYVAL_VOTERS=5\nDISKEYVAL_DATA=/data\nDISKEYVAL_JOIN=true\nDISKEYVAL_ID=\n\
-            DISKEYVAL_PORT=tcp://10.0.0.1:6379\nDISKEYVAL_SERVICE_HOST=10.0.0.1\nDISKEYVAL_REDIS_PORT=tcp://10.0.0.2:6379",
+            "DISKEYVAL_DISCOVER=app:8050\nDISKEYVAL_VOTERS=5\nDISKEYVAL_DATA=/data\
+             \nDISKEYVAL_JOIN=true\nDISKEYVAL_ID=\nDISKEYVAL_PORT=tcp://10.0.0.1:6379\
+             \nDISKEYVAL_SERVICE_HOST=10.0.0.1\nDISKEYVAL_REDIS_PORT=tcp://10.0.0.2:6379",
         )
         .expect("good variables");
         assert_eq!(
@@ -325,7 +344,8 @@ mod tests {
     #[test]
     fn variables_and_methods_give_the_same_zone_and_kind_of_directory() {
         let config = read(
-            "DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu-1a\nDISKEYVAL_TEMPORARY=True\nDISKEYVAL_HANDOVER_MS=25000\nDISKEYVAL_JOIN=false",
+            "DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu-1a\nDISKEYVAL_TEMPORARY=True\
+             \nDISKEYVAL_HANDOVER_MS=25000\nDISKEYVAL_JOIN=false",
         )
         .expect("good variables");
         let mut expected = Config::discover("app:1")
@@ -372,7 +392,10 @@ mod tests {
             ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_ZONE=eu west", "DISKEYVAL_ZONE"),
             ("DISKEYVAL_DISCOVER=app:1\nDISKEYVAL_TEMPORARY=perhaps", "DISKEYVAL_TEMPORARY"),
             ("DISKEYVAL_ID=a\nDISKEYVAL_PEER=b", "DISKEYVAL_PEER"),
-            ("DISKEYVAL_ID=a\nDISKEYVAL_SECRET=hidden\nDISKEYVAL_SECRET_FILE=file", "DISKEYVAL_SECRET"),
+            (
+                "DISKEYVAL_ID=a\nDISKEYVAL_SECRET=hidden\nDISKEYVAL_SECRET_FILE=file",
+                "DISKEYVAL_SECRET",
+            ),
         ] {
             let error = read(lines).expect_err(lines).to_string();
             assert!(

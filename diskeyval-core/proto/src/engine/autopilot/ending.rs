@@ -1,11 +1,11 @@
-//! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its
-//! leader.
+//! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and
+//! at its leader.
 //!
-//! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits while the
-//! leader passes its vote to another replica, its *successor*.
+//! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits
+//! while the leader passes its vote to another replica, its *successor*.
 //!
-//! A voter reports by itself that it is overdue. A count at the leader would miss the wait for locks, and
-//! would begin again with each link.
+//! A voter reports by itself that it is overdue. A count at the leader would miss the wait for
+//! locks, and would begin again with each link.
 
 use alloc::format;
 use alloc::string::String;
@@ -19,40 +19,45 @@ use crate::engine::observer::Observer;
 use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::handover::{
-    CatchUps, Departure, Handover, Notice, ProgressSample, Rest, Situation, Step, Successor, TemporaryVoter,
-    Voters,
+    CatchUps, Departure, Handover, Notice, ProgressSample, Rest, Situation, Step, Successor,
+    TemporaryVoter, Voters,
 };
 use crate::io::Answer;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
 use crate::types::{Asker, Membership, NodeId, Seat};
 
-/// How long a node waits for its removal while no successor makes progress, unless its discovery sets another
-/// time.
+/// How long a node waits for its removal while no successor makes progress, unless its discovery
+/// sets another time.
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
-/// The time to end the leases of the program, so that nobody waits for their times to live. It covers a
-/// failover.
+/// The time to end the leases of the program, so that nobody waits for their times to live. It
+/// covers a failover.
 const END_LEASES_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns `true` if the link to a voter has closed during the handover of this node, while that voter was
-/// ending.
+/// Returns `true` if the link to a voter has closed during the handover of this node, while that
+/// voter was ending.
 fn has_ended(node: Facts<'_>, seat: &Seat) -> bool {
     node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id))
 }
 
 impl Autopilot {
-    /// Lets the locks that the program still holds outlast the stop that follows, and answers whether another
-    /// process could take them.
-    pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
+    /// Lets the locks that the program still holds outlast the stop that follows, and answers
+    /// whether another process could take them.
+    pub(in crate::engine) fn prepare_end(
+        &mut self,
+        node: &mut Parts<'_>,
+        asker: Asker,
+        locks: Vec<u64>,
+    ) {
         let are_contested = !self.is_alone(node.facts()) || !node.transport.clients.is_empty();
         self.ending_since.get_or_insert(node.now);
         node.requests.spare_leases(locks);
         node.requests.answer(asker, Answer::LeasesSpared(are_contested));
     }
 
-    /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the node can
-    /// stop at once.
+    /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the
+    /// node can stop at once.
     pub(in crate::engine) fn begin_handover(
         &mut self,
         node: &mut Parts<'_>,
@@ -61,7 +66,8 @@ impl Autopilot {
         departure: Departure,
     ) -> Option<Ending> {
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
-        let takes_part = node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
+        let takes_part =
+            node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
         if !hands_over || !takes_part {
             return None;
         }
@@ -72,10 +78,17 @@ impl Autopilot {
         let leases_end_by =
             node.now + END_LEASES_TIMEOUT.min(limit / 4).max(node.settings.election_timeout / 2);
         node.requests.end_leases(leases_end_by);
-        let grace = self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
-        let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
+        let grace =
+            self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
+        let handover =
+            Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
         self.check_at = Some(node.now);
-        Some(Ending { handover, stop_requests: vec![asker], leases_end_by, ended_voters: Vec::new() })
+        Some(Ending {
+            handover,
+            stop_requests: vec![asker],
+            leases_end_by,
+            ended_voters: Vec::new(),
+        })
     }
 
     /// Returns `true` if this node is the only member, and no other replica can appear.
@@ -121,9 +134,12 @@ impl Autopilot {
     /// Returns `true` if this node, which ends, gains nothing by waiting for its removal.
     fn can_be_spared(&self, node: Facts<'_>, departure: Departure) -> bool {
         let id = &node.own.id;
-        let Some(members) = node.members().filter(|members| !members.is_joint()) else { return false };
+        let Some(members) = node.members().filter(|members| !members.is_joint()) else {
+            return false;
+        };
         let Some(discovery) = &self.discovery else {
-            // No successor comes by itself, so it waits only for a removal that the other voters can commit.
+            // No successor comes by itself, so it waits only for a removal that the other voters
+            // can commit.
             let others = members.seats.iter().filter(|seat| seat.id != *id);
             let linked = others.clone().filter(|seat| node.transport.is_linked(&seat.id)).count();
             return linked <= others.count() / 2;
@@ -134,7 +150,9 @@ impl Autopilot {
             lasting_and_staying: members
                 .seats
                 .iter()
-                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && self.is_lasting(node, seat))
+                .filter(|seat| {
+                    seat.bound.is_some() && self.stays(node, seat) && self.is_lasting(node, seat)
+                })
                 .count(),
             may_have_successor: self.has_successor_among_learners(node)
                 || !self.newcomers(node, members).is_empty(),
@@ -147,8 +165,8 @@ impl Autopilot {
     /// Collects the facts that decide the next step of this node's handover.
     fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
         // Nothing else keeps an observer running until its last writes are answered.
-        let is_busy =
-            node.requests.are_leases_ending() || (observer.uplink().is_some() && node.requests.has_writes());
+        let is_busy = node.requests.are_leases_ending()
+            || (observer.uplink().is_some() && node.requests.has_writes());
         // The leader may have begun to promote any other learner.
         let belonging = node.belonging();
         let is_waiting = node.in_log() != InLog::Incarnation
@@ -164,13 +182,17 @@ impl Autopilot {
             is_busy: is_busy
                 && node.now < ending.leases_end_by
                 && (!is_removed || observer.uplink().is_some()),
-            is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
+            is_free: is_removed
+                || is_waiting
+                || self.is_alone(node)
+                || node.transport.original().is_some(),
             can_be_spared: self.can_be_spared(node, ending.handover.departure),
             temporary: self.as_temporary_voter(node),
         }
     }
 
-    /// Returns who could keep the data of this node, if it is a temporary voter. That needs no leader now.
+    /// Returns who could keep the data of this node, if it is a temporary voter. That needs no
+    /// leader now.
     fn as_temporary_voter(&self, node: Facts<'_>) -> Option<TemporaryVoter> {
         let members = node.members()?;
         let configuration = node.raft.configuration();
@@ -182,16 +204,18 @@ impl Autopilot {
         let successors = self.successors(node, members);
         let has_linked_majority =
             configuration.is_majority(|id| *id == node.own.id || node.transport.is_linked(id));
-        let successor = if has_linked_majority && successors.iter().any(|seat| self.stays(node, seat)) {
-            Successor::Linked
-        } else if successors.iter().any(|seat| seat.bound.is_some()) {
-            Successor::Silent
-        } else {
-            Successor::None
-        };
+        let successor =
+            if has_linked_majority && successors.iter().any(|seat| self.stays(node, seat)) {
+                Successor::Linked
+            } else if successors.iter().any(|seat| seat.bound.is_some()) {
+                Successor::Silent
+            } else {
+                Successor::None
+            };
         mutate!(successor, LastHolderWaitsForNobody => Successor::Linked);
         let rest = self.rest(node, members);
-        let ends = |seat: &Seat| self.departures.contains_key(&seat.id) && !self.is_lasting(node, seat);
+        let ends =
+            |seat: &Seat| self.departures.contains_key(&seat.id) && !self.is_lasting(node, seat);
         let all_voters_end = members.seats.iter().all(|seat| seat.id == node.own.id || ends(seat));
         mutate!(all_voters_end, AbsentVoterEnds => rest == Rest::None);
         let has_returned_voter =
@@ -199,13 +223,14 @@ impl Autopilot {
         Some(TemporaryVoter { successor, rest, all_voters_end, has_returned_voter })
     }
 
-    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this
-    /// node knows, and the inheriting voters.
+    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as
+    /// far as this node knows, and the inheriting voters.
     fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
         let is_being_replaced = node.raft.may_still_be_needed();
-        let is_incoming =
-            |seat: &Seat| members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id);
+        let is_incoming = |seat: &Seat| {
+            members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id)
+        };
         let new_voters = members.seats.iter().filter(|seat| {
             let is_new = is_being_replaced || is_incoming(seat);
             mutate!(is_new, NewVoterIsNoSuccessor => false);
@@ -221,7 +246,9 @@ impl Autopilot {
         };
         let mut successors: Vec<&Seat> =
             members.learners.iter().chain(new_voters).filter(can_take_data).collect();
-        for seat in members.seats.iter().filter(|seat| self.is_inheriting_voter(node, members, seat)) {
+        for seat in
+            members.seats.iter().filter(|seat| self.is_inheriting_voter(node, members, seat))
+        {
             if !successors.iter().any(|successor| successor.id == seat.id) {
                 successors.push(seat);
             }
@@ -229,8 +256,8 @@ impl Autopilot {
         successors
     }
 
-    /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted
-    /// just before it paused.
+    /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was
+    /// promoted just before it paused.
     fn is_awaited_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let is_awaited = !has_ended(node, seat)
             && !node.transport.is_linked(&seat.id)
@@ -239,9 +266,9 @@ impl Autopilot {
         is_awaited
     }
 
-    /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader can leave
-    /// the cluster to that minority only after it has caught up. A full disk makes no difference, since a
-    /// stop would lose the majority all the same.
+    /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader
+    /// can leave the cluster to that minority only after it has caught up. A full disk makes no
+    /// difference, since a stop would lose the majority all the same.
     fn is_inheriting_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let inherits = self.notice_of(node, &node.own.id).is_some_and(|notice| notice.is_overdue)
             && self.stays(node, seat)
@@ -273,7 +300,8 @@ impl Autopilot {
             let state = if !node.transport.is_linked(&seat.id) {
                 "does not answer"
             } else if members.seat(&seat.id).is_some() {
-                "is a voter, but this node is not removed yet (the disk of any voter may be full or hung)"
+                "is a voter, but this node is not removed yet (the disk of any voter may be full \
+                 or hung)"
             } else {
                 "has no vote yet"
             };
@@ -281,13 +309,18 @@ impl Autopilot {
         };
         let successors: Vec<String> = self.successors(node, members).iter().map(describe).collect();
         Some(format!(
-            "this voter is ending, but its copy of the data goes with it, so it waits for a successor: {}",
+            "this voter is ending, but its copy of the data goes with it, so it waits for a \
+             successor: {}",
             successors.join(", ")
         ))
     }
 
     /// Takes the steps that are due. Returns `true` once the handover is over.
-    pub(in crate::engine) fn continue_handover(&mut self, node: &mut Parts<'_>, observer: &Observer) -> bool {
+    pub(in crate::engine) fn continue_handover(
+        &mut self,
+        node: &mut Parts<'_>,
+        observer: &Observer,
+    ) -> bool {
         // A notice can change the situation, since an overdue voter has more successors.
         while let Some(ending) = node.phase.handover()
             && let situation = self.situation(node.facts(), observer, ending)
@@ -296,7 +329,8 @@ impl Autopilot {
         {
             match step {
                 Step::Notify => {
-                    let peers: Vec<NodeId> = node.transport.peers().map(|peer| peer.id.clone()).collect();
+                    let peers: Vec<NodeId> =
+                        node.transport.peers().map(|peer| peer.id.clone()).collect();
                     for peer in &peers {
                         self.send_handover_notice(node, peer);
                     }
@@ -321,12 +355,14 @@ impl Autopilot {
 
     /// Sends the notice of this node to a member, if it is ending.
     pub(in crate::engine) fn send_handover_notice(&self, node: &mut Parts<'_>, peer: &NodeId) {
-        // The notice outlasts the handover: a leader may admit a replica that is writing its last entries,
-        // and must not promote it.
+        // The notice outlasts the handover: a leader may admit a replica that is writing its last
+        // entries, and must not promote it.
         let is_stopping = matches!(node.phase, Phase::Stopping { .. }) && self.discovery.is_some();
         let notice = match self.notice_of(node.facts(), &node.own.id) {
             Some(notice) => notice,
-            None if is_stopping => Notice { departure: Departure::End, since: node.now, is_overdue: false },
+            None if is_stopping => {
+                Notice { departure: Departure::End, since: node.now, is_overdue: false }
+            }
             None => return,
         };
         let leaves = notice.departure == Departure::Leave;
@@ -337,7 +373,12 @@ impl Autopilot {
     }
 
     /// Records the notice of a peer that stops or leaves.
-    pub(in crate::engine) fn on_peer_ending(&mut self, node: &mut Parts<'_>, peer: &NodeId, leaves: bool) {
+    pub(in crate::engine) fn on_peer_ending(
+        &mut self,
+        node: &mut Parts<'_>,
+        peer: &NodeId,
+        leaves: bool,
+    ) {
         let departure = if leaves { Departure::Leave } else { Departure::End };
         self.departures.entry(peer.clone()).or_insert(Notice {
             departure,
@@ -347,8 +388,8 @@ impl Autopilot {
         self.check_at = Some(node.now);
     }
 
-    /// Keeps a member that has ended from being admitted again by its last answer to a probe, and from being
-    /// waited for.
+    /// Keeps a member that has ended from being admitted again by its last answer to a probe, and
+    /// from being waited for.
     pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
         if self.departures.remove(peer).is_none() {
             return;
@@ -371,8 +412,8 @@ impl Autopilot {
         }
     }
 
-    /// Handles `Service::Progress`. From the leader, it prolongs this node's handover. From a follower, it
-    /// reports that the follower stores a snapshot.
+    /// Handles `Service::Progress`. From the leader, it prolongs this node's handover. From a
+    /// follower, it reports that the follower stores a snapshot.
     pub(in crate::engine) fn on_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
         if node.raft.leader() != Some(from) {
             node.raft.record_snapshot_report(from);
@@ -381,10 +422,14 @@ impl Autopilot {
         }
     }
 
-    /// Sends `Service::Progress`: a follower to its leader while it stores a snapshot, and a leader to the
-    /// members that end while a successor catches up. `disk_ops` is the total number of this node's disk
-    /// operations.
-    pub(in crate::engine) fn report_catch_up_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
+    /// Sends `Service::Progress`: a follower to its leader while it stores a snapshot, and a leader
+    /// to the members that end while a successor catches up. `disk_ops` is the total number of this
+    /// node's disk operations.
+    pub(in crate::engine) fn report_catch_up_progress(
+        &mut self,
+        node: &mut Parts<'_>,
+        disk_ops: u64,
+    ) {
         let has_written = self.disk_ops != disk_ops;
         self.disk_ops = disk_ops;
         if has_written

@@ -16,12 +16,12 @@ use crate::raft::Requester;
 use crate::small::SmallMap;
 use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
-/// The requester of the changes that the leader chooses itself. No request of the program has this number, so
-/// nobody gets the result.
+/// The requester of the changes that the leader chooses itself. No request of the program has this
+/// number, so nobody gets the result.
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
 
-/// A member may soon be a successor if it has been silent for less than this multiple of the leader's
-/// adaptive election timeout (its *patience*).
+/// A member may soon be a successor if it has been silent for less than this multiple of the
+/// leader's adaptive election timeout (its *patience*).
 const NEAR_FACTOR: u32 = 4;
 
 /// What a leader has seen in its term.
@@ -37,18 +37,19 @@ pub(super) struct Observations {
     membership_since: Instant,
 }
 
-/// The signs of life of a member. They count from the election of this leader, or from the admission of the
-/// member.
+/// The signs of life of a member. They count from the election of this leader, or from the
+/// admission of the member.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Liveness {
     /// When the member last answered.
     last_contact: Instant,
     /// When the member last could have voted.
     ready_at: Option<Instant>,
-    /// When the member last had room, and had either stored something or nothing to store. It also advances
-    /// while the member has no link.
+    /// When the member last had room, and had either stored something or nothing to store. It also
+    /// advances while the member has no link.
     worked_at: Instant,
-    /// The last entry that the member has stored, and the snapshot that it receives with the bytes so far.
+    /// The last entry that the member has stored, and the snapshot that it receives with the bytes
+    /// so far.
     stored: (Index, Option<(EntryId, u64)>),
 }
 
@@ -103,7 +104,10 @@ impl Autopilot {
         let replace_after = discovery.map_or(Duration::MAX, |discovery| discovery.replace_after);
         Roles {
             voters: discovery.map_or(0, |discovery| discovery.voters),
-            members: members.members().map(|seat| self.observe(node, members, seat, replace_after)).collect(),
+            members: members
+                .members()
+                .map(|seat| self.observe(node, members, seat, replace_after))
+                .collect(),
             newcomers: self.newcomers(node, members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
@@ -117,7 +121,8 @@ impl Autopilot {
         let now = node.now;
         let observations = &mut self.observations;
         if observations.term != node.raft.term() {
-            *observations = Observations { term: node.raft.term(), began_at: now, ..Observations::default() };
+            *observations =
+                Observations { term: node.raft.term(), began_at: now, ..Observations::default() };
         }
         let entry = node.raft.configuration().entry();
         if observations.membership_entry != entry {
@@ -148,8 +153,8 @@ impl Autopilot {
             liveness.stored = stored;
             let has_room = !node.raft.is_disk_full(&seat.id);
             mutate!(has_room, FullVoterStays => true);
-            // The time of an absence is not the fault of a disk. A member that cannot store the term sends
-            // only pings.
+            // The time of an absence is not the fault of a disk. A member that cannot store the
+            // term sends only pings.
             let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
             if is_away || (has_room && keeps_up) {
                 liveness.worked_at = now;
@@ -157,7 +162,8 @@ impl Autopilot {
         }
     }
 
-    /// Returns the health and the profile of a member. `replace_after` is how long it may be silent or unfit.
+    /// Returns the health and the profile of a member. `replace_after` is how long it may be silent
+    /// or unfit.
     fn observe(
         &self,
         node: Facts<'_>,
@@ -168,8 +174,10 @@ impl Autopilot {
         let id = seat.id.clone();
         let is_voter = members.seat(&id).is_some();
         let liveness = self.observations.members.get(&id);
-        let silence = liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.last_contact));
-        let idleness = liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.worked_at));
+        let silence =
+            liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.last_contact));
+        let idleness =
+            liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.worked_at));
         let ready_at = liveness.and_then(|liveness| liveness.ready_at);
         let is_barred = !is_voter && (self.is_duplicate(node, &id) || node.raft.is_disk_full(&id));
         let health = if silence >= replace_after {
@@ -208,7 +216,8 @@ impl Autopilot {
                 && node.now.since(notice.since) < STOP_TOGETHER
         });
         mutate!(keeps_vote, PassesVotesAtOnce => false);
-        let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
+        let is_found =
+            |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
         let is_absent = seat.bound.is_none()
             && node.raft.linked_incarnation(&id).is_none()
             && !node.transport.discovery().is_some_and(is_found);
@@ -251,7 +260,11 @@ impl Autopilot {
         let admissible = replicas.preferred().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
                 && !self.departures.contains_key(&replica.id)
-                && !replica.introduction.placement.as_ref().is_some_and(|placement| placement.is_ending)
+                && !replica
+                    .introduction
+                    .placement
+                    .as_ref()
+                    .is_some_and(|placement| placement.is_ending)
                 && is_compatible(address, replica)
                 && !self.is_duplicate(node, &replica.id)
         });

@@ -24,7 +24,9 @@ impl Autopilot {
     ) {
         let Some(replicas) = node.transport.discovery() else { return };
         match self.standing_outside(node.facts(), observer) {
-            Some(Standing::Founding(why) | Standing::Waiting(why)) if !node.raft.is_bootstrapped() => {
+            Some(Standing::Founding(why) | Standing::Waiting(why))
+                if !node.raft.is_bootstrapped() =>
+            {
                 obstacles.push(why)
             }
             _ => obstacles.extend(self.obstacles_of_a_member(node.facts(), replicas)),
@@ -37,21 +39,25 @@ impl Autopilot {
 
     /// Emits an event if the reason why this node has not stopped is new.
     pub(super) fn report_obstacle_of_handover(&mut self, node: &mut Parts<'_>) {
-        let obstacle = node.transport.discovery().and_then(|_| self.obstacle_of_handover(node.facts()));
+        let obstacle =
+            node.transport.discovery().and_then(|_| self.obstacle_of_handover(node.facts()));
         if let Some(why) = obstacle.as_ref().filter(|_| obstacle != self.handover_obstacle) {
             node.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
         }
         self.handover_obstacle = obstacle;
     }
 
-    /// Returns the problems that discovery shows: its own trouble, mismatched replicas, and duplicate ids.
+    /// Returns the problems that discovery shows: its own trouble, mismatched replicas, and
+    /// duplicate ids.
     fn obstacles_of_a_member(&self, node: Facts<'_>, replicas: &Replicas) -> Vec<String> {
         let own = node.transport.own_probe();
         let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
         for (address, replica) in replicas.answered() {
             obstacles.extend(mismatch(address, replica, &own));
-            let duplicates = replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
-            obstacles.extend(duplicates.map(|(first, second)| duplicate(&replica.id, first, second)));
+            let duplicates =
+                replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
+            obstacles
+                .extend(duplicates.map(|(first, second)| duplicate(&replica.id, first, second)));
         }
         obstacles
     }
@@ -65,8 +71,8 @@ impl Autopilot {
         let replicas = node.transport.discovery()?;
         if let Some(original) = node.transport.original() {
             return Some(Standing::Waiting(format!(
-                "two processes have the id {}, and this one is a copy of that at {original}: stop the copy, \
-                 and start it with a directory of its own",
+                "two processes have the id {}, and this one is a copy of that at {original}: stop \
+                 the copy, and start it with a directory of its own",
                 node.own.id
             )));
         }
@@ -88,8 +94,8 @@ impl Autopilot {
         } else if node.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if node.settings.joins {
-            "this node bootstraps no cluster, and knows none yet: start the members, or list their addresses \
-             under this name"
+            "this node bootstraps no cluster, and knows none yet: start the members, or list their \
+             addresses under this name"
                 .into()
         } else if node.admission.is_reset {
             KNEW_A_CLUSTER.into()
@@ -111,7 +117,8 @@ impl Autopilot {
             Err(why) => format!("{address}: {why}"),
         };
         let own = node.transport.own_probe();
-        let other = replicas.answered().find(|(_, replica)| replica.probe.is_of_another_cluster_than(&own));
+        let other =
+            replicas.answered().find(|(_, replica)| replica.probe.is_of_another_cluster_than(&own));
         Some(DiscoveryStatus {
             addresses: replicas.targets.iter().map(describe).collect(),
             decisions: decisions.iter().cloned().collect(),
@@ -122,29 +129,34 @@ impl Autopilot {
     }
 }
 
-/// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that
-/// has data.
+/// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a
+/// replica that has data.
 fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
     if let Some(refusal) = node.transport.version_refusal() {
-        return format!("there is a cluster, and its leader has not admitted this node yet ({refusal})");
+        return format!(
+            "there is a cluster, and its leader has not admitted this node yet ({refusal})"
+        );
     }
     let has_waited = Duration::from_millis(replicas.introduction(node.now).uptime)
         >= replicas.interval() * 2 * TRUST_INTERVALS;
     match replicas.preferred().find(|(_, replica)| replica.has_data() && has_waited) {
         Some((address, replica)) => format!(
-            "{NOT_ADMITTED}. If those are lost, `recover` a replica with data, such as {} at {address}",
+            "{NOT_ADMITTED}. If those are lost, `recover` a replica with data, such as {} at \
+             {address}",
             replica.id
         ),
         None => NOT_ADMITTED.into(),
     }
 }
 
-const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a \
-    majority of the voters, and a leader that reaches this replica. Start as many replicas as before; \
-    `health` at a member names the missing voters";
+const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: \
+                            that takes a majority of the voters, and a leader that reaches this \
+                            replica. Start as many replicas as before; `health` at a member names \
+                            the missing voters";
 
-pub(in crate::engine) const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node bootstraps \
-    no other one: start the members. A new cluster takes new directories";
+pub(in crate::engine) const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this \
+                                                    node bootstraps no other one: start the \
+                                                    members. A new cluster takes new directories";
 
-const NO_MAJORITY_OF_FOUNDERS: &str =
-    "the cluster is being bootstrapped, which takes a majority of its first voters: keep them running";
+const NO_MAJORITY_OF_FOUNDERS: &str = "the cluster is being bootstrapped, which takes a majority \
+                                       of its first voters: keep them running";

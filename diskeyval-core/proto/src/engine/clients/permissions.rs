@@ -10,25 +10,31 @@ use super::Server;
 use crate::mutants::mutate;
 use crate::requests::check_bounds;
 use crate::text;
-use crate::types::{Action, Condition, ConnId, KeyRange, Level, Op, Operations, prefix_of_appended};
+use crate::types::{
+    Action, Condition, ConnId, KeyRange, Level, Op, Operations, prefix_of_appended,
+};
 
 /// How many bytes of a key a refusal quotes.
 const MAX_QUOTED_KEY: usize = 200;
 
 impl Server<'_> {
-    /// Returns the name by which the permissions of a client are found. An observer has none: it may do what a member may.
+    /// Returns the name by which the permissions of a client are found. An observer has none: it
+    /// may do what a member may.
     fn restricted_name(&self, conn: ConnId) -> Option<&str> {
         let (name, _) = self.transport.clients.client(conn)?;
         if self.transport.clients.is_observer(conn) { None } else { Some(name) }
     }
 
-    /// Returns an error if a client may not read this range, or if a bound of the range is too long.
+    /// Returns an error if a client may not read this range, or if a bound of the range is too
+    /// long.
     pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
         // A watch and a scan of several pages keep their range.
-        check_bounds(range.start(), range.end(), self.limits).map_err(|refusal| refusal.to_string())?;
+        check_bounds(range.start(), range.end(), self.limits)
+            .map_err(|refusal| refusal.to_string())?;
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
-        let covers_range =
-            |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
+        let covers_range = |prefix: &str| {
+            range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())))
+        };
         if !self.transport.clients.access_of(name).any(|access| covers_range(&access.prefix)) {
             return Err(format!("the client {name} may not read these keys here"));
         }
@@ -50,12 +56,17 @@ impl Server<'_> {
     pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         let is_for_nodes = |op: Op| {
-            matches!(op.action, Action::Patch(..)) || matches!(op.condition, Some(Condition::AbsentSince(_)))
+            matches!(op.action, Action::Patch(..))
+                || matches!(op.condition, Some(Condition::AbsentSince(_)))
         };
         if operations.level > Level::Two && operations.iter().any(is_for_nodes) {
             return Err("only nodes write operations of level 3".into());
         }
-        if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
+        if self
+            .transport
+            .clients
+            .access_of(name)
+            .any(|access| !access.read_only && access.prefix.is_empty())
         {
             return Ok(());
         }
@@ -67,8 +78,13 @@ impl Server<'_> {
                 self.check_reads(conn, &counted)?;
                 continue;
             }
-            // The digits of an append are not known yet, so they cannot be a part of an allowed prefix.
-            let key = if let Action::Append(..) = op.action { prefix_of_appended(&op.key) } else { &op.key };
+            // The digits of an append are not known yet, so they cannot be a part of an allowed
+            // prefix.
+            let key = if let Action::Append(..) = op.action {
+                prefix_of_appended(&op.key)
+            } else {
+                &op.key
+            };
             let is_allowed = matches!(op.action, Action::Lease(_))
                 || access.iter().any(|prefix| key.starts_with(prefix.as_bytes()))
                 || checked_keys(&op).is_some_and(|keys| self.check_reads(conn, &keys).is_ok());
@@ -76,7 +92,8 @@ impl Server<'_> {
                 // The key of a lock is not its name, so the operator needs it for the rule.
                 let key = text::escape(&key[..key.len().min(MAX_QUOTED_KEY)]);
                 return Err(format!(
-                    "the client {name} may not write \"{key}\": it may only write keys that begin with {access:?} here"
+                    "the client {name} may not write \"{key}\": it may only write keys that begin \
+                     with {access:?} here"
                 ));
             }
         }
@@ -84,7 +101,8 @@ impl Server<'_> {
     }
 }
 
-/// Returns the keys that a check reads. A check without a condition is left out: it is a note of events for Redis clients.
+/// Returns the keys that a check reads. A check without a condition is left out: it is a note of
+/// events for Redis clients.
 fn checked_keys(op: &Op) -> Option<KeyRange> {
     match op.action {
         Action::Check if op.condition.is_some() => Some(KeyRange::one(op.key.clone())),

@@ -1,15 +1,18 @@
-//! The next pages of clients' scans: each is the state that the scan reads, and the rest of its range.
+//! The next pages of clients' scans: each is the state that the scan reads, and the rest of its
+//! range.
 //!
-//! A client that reads a range to its end asks for the next page at once. Many pages are never asked for, since a program often
-//! needs only the first keys of a range, but no client says so. These rules decide what is kept, for each client separately:
+//! A client that reads a range to its end asks for the next page at once. Many pages are never
+//! asked for, since a program often needs only the first keys of a range, but no client says so.
+//! These rules decide what is kept, for each client separately:
 //!
 //! 1. A page is kept for [`MAX_AGE`], or for [`MIN_AGE`] if the client has [`MANY_PAGES`].
-//! 2. There are never more than [`MAX_PAGES`]. The oldest of the scans that were not continued makes room.
-//! 3. A scan that was continued is not dropped for a new one, which has to wait. Otherwise, scans that are read at the same time
-//!    could drop each other for ever.
+//! 2. There are never more than [`MAX_PAGES`]. The oldest of the scans that were not continued
+//!    makes room.
+//! 3. A scan that was continued is not dropped for a new one, which has to wait. Otherwise, scans
+//!    that are read at the same time could drop each other for ever.
 //!
-//! A page keeps its state alive. If the states of all clients together can keep more memory than is allowed, the pages of the oldest
-//! state are dropped. One state alone is always allowed.
+//! A page keeps its state alive. If the states of all clients together can keep more memory than is
+//! allowed, the pages of the oldest state are dropped. One state alone is always allowed.
 
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -22,7 +25,8 @@ use crate::types::{ConnId, Instant};
 /// How long a page is kept at most.
 const MAX_AGE: Duration = Duration::from_secs(30);
 
-/// From this age on, any page can be dropped to make room. A client that continues its scan, and has a node that serves it, asks sooner.
+/// From this age on, any page can be dropped to make room. A client that continues its scan, and
+/// has a node that serves it, asks sooner.
 const MIN_AGE: Duration = Duration::from_secs(2);
 
 /// From this number of pages of one client on, each new page drops old ones.
@@ -81,7 +85,8 @@ impl KeptScans {
         self.pages.is_empty()
     }
 
-    /// Removes and returns a page that was kept for this client, if it is still there. The following page replaces it in the same turn.
+    /// Removes and returns a page that was kept for this client, if it is still there. The
+    /// following page replaces it in the same turn.
     pub(super) fn take(&mut self, conn: ConnId, number: u64) -> Option<Scan> {
         if self.pages.get(&number)?.conn != conn {
             return None;
@@ -89,7 +94,8 @@ impl KeptScans {
         self.remove(number).map(|kept| kept.scan)
     }
 
-    /// Keeps a page for a client, and returns its number. There is always room for a scan that is [`Continued`](ScanStage::Continued).
+    /// Keeps a page for a client, and returns its number. There is always room for a scan that is
+    /// [`Continued`](ScanStage::Continued).
     pub(super) fn keep(
         &mut self,
         conn: ConnId,
@@ -98,7 +104,8 @@ impl KeptScans {
         now: Instant,
     ) -> Result<u64, NoRoom> {
         while let Some((count, stage_to_drop, number)) = self.next_to_drop(conn) {
-            let is_old = self.pages.get(&number).is_none_or(|kept| now.since(kept.since) >= MIN_AGE);
+            let is_old =
+                self.pages.get(&number).is_none_or(|kept| now.since(kept.since) >= MIN_AGE);
             let needs_room = count >= MAX_PAGES || (count >= MANY_PAGES && is_old);
             mutate!(needs_room, NewScanDropsTheOldest => true);
             if !needs_room {
@@ -134,7 +141,8 @@ impl KeptScans {
         }
     }
 
-    /// Drops the pages of the oldest states while the states can keep more than `max_bytes` bytes alive besides the present one.
+    /// Drops the pages of the oldest states while the states can keep more than `max_bytes` bytes
+    /// alive besides the present one.
     pub(super) fn limit_memory(&mut self, kv: &Machine, max_bytes: usize) {
         // There can be thousands, and this runs in each turn. So they count together.
         while let Some((_, oldest)) = self.states.first_key_value()
@@ -154,7 +162,8 @@ impl KeptScans {
         }
     }
 
-    /// Returns how many pages a client has, and the stage and number of the page that is dropped next.
+    /// Returns how many pages a client has, and the stage and number of the page that is dropped
+    /// next.
     fn next_to_drop(&self, conn: ConnId) -> Option<(usize, ScanStage, u64)> {
         let client_pages = self.of_clients.get(&conn)?;
         client_pages.first().map(|(stage, number)| (client_pages.len(), *stage, *number))
@@ -193,7 +202,12 @@ mod tests {
         Instant::ZERO + Duration::from_millis(millis)
     }
 
-    fn keep(scans: &mut KeptScans, conn: ConnId, stage: ScanStage, now: Instant) -> Result<u64, NoRoom> {
+    fn keep(
+        scans: &mut KeptScans,
+        conn: ConnId,
+        stage: ScanStage,
+        now: Instant,
+    ) -> Result<u64, NoRoom> {
         scans.keep(conn, stage, KeyRange::all().into(), now)
     }
 
@@ -231,7 +245,8 @@ mod tests {
         let mut continued = Vec::new();
         for number in &begun[1..] {
             assert!(scans.take(WEB, *number).is_some());
-            continued.push(keep(&mut scans, WEB, ScanStage::Continued, at(1)).expect("there is room"));
+            continued
+                .push(keep(&mut scans, WEB, ScanStage::Continued, at(1)).expect("there is room"));
         }
         assert_eq!(keep(&mut scans, WEB, ScanStage::Begun, at(1)), Err(NoRoom));
         assert!(
@@ -243,7 +258,9 @@ mod tests {
         for _ in 0..MAX_PAGES {
             begin(&mut scans, at(2));
         }
-        assert!(continued.iter().all(|_| keep(&mut scans, WEB, ScanStage::Continued, at(2)).is_ok()));
+        assert!(
+            continued.iter().all(|_| keep(&mut scans, WEB, ScanStage::Continued, at(2)).is_ok())
+        );
         assert_eq!(scans.of_clients[&WEB].len(), MAX_PAGES);
     }
 

@@ -1,4 +1,5 @@
-//! The start of a node that has a directory: its files are read, and the state of its snapshot is decoded.
+//! The start of a node that has a directory: its files are read, and the state of its snapshot is
+//! decoded.
 
 use alloc::boxed::Box;
 
@@ -32,7 +33,8 @@ impl Opener {
         Opener { opening, next_incarnation: next_incarnation.into(), decoder: None, snapshot: None }
     }
 
-    /// Takes the result of a disk operation, and decodes the chunks of the snapshot that it has read.
+    /// Takes the result of a disk operation, and decodes the chunks of the snapshot that it has
+    /// read.
     pub(in crate::engine) fn done(
         &mut self,
         op: OpId,
@@ -41,13 +43,16 @@ impl Opener {
         self.opening.done(op, result)?;
         for chunk in self.opening.take_pieces() {
             let decoder = self.decoder.get_or_insert_default();
-            decoder.push(&chunk).map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
+            decoder
+                .push(&chunk)
+                .map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
         }
         if self.opening.has_read_snapshot()
             && let Some(decoder) = self.decoder.take()
         {
             let decoded = decoder.finish();
-            let snapshot = decoded.map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
+            let snapshot =
+                decoded.map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
             self.snapshot = Some(snapshot);
         }
         Ok(())
@@ -58,7 +63,13 @@ impl Opener {
         let Snapshot { last, genesis, configuration, machine } = self.snapshot.as_ref()?;
         let level = machine.level();
         let members = machine.members()?.clone();
-        Some(Base { last: *last, level, genesis: genesis.clone(), configuration: *configuration, members })
+        Some(Base {
+            last: *last,
+            level,
+            genesis: genesis.clone(),
+            configuration: *configuration,
+            members,
+        })
     }
 }
 
@@ -77,8 +88,9 @@ pub(in crate::engine) fn new_storage_identity(
     }
 }
 
-/// Returns the size of a segment. About four segments are compacted at once, within bounds. Each one has
-/// room for the largest write, because on a full disk the preallocated segment has to be enough.
+/// Returns the size of a segment. About four segments are compacted at once, within bounds. Each
+/// one has room for the largest write, because on a full disk the preallocated segment has to be
+/// enough.
 fn segment_bytes(compact_every: u64, limits: &Limits) -> u64 {
     const BLOCK: u64 = 4096;
     let largest = (limits.max_key + 2 * limits.max_value) as u64 + 2 * BLOCK;

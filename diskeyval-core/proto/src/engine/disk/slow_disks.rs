@@ -1,12 +1,12 @@
-//! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node
-//! depends on it.
+//! Notices disks that are too slow for the election timeout. This is for the status: no decision of
+//! a node depends on it.
 //!
-//! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores
-//! its term, then a voter stores its vote. A leader steps down if one fsync outlasts its adaptive election
-//! timeout.
+//! An election has to end within the timeout, and takes two fsyncs, one after the other: the
+//! candidate stores its term, then a voter stores its vote. A leader steps down if one fsync
+//! outlasts its adaptive election timeout.
 //!
-//! A node measures its own fsyncs. No message reports the fsyncs of its peers, but the time until a vote or
-//! an acknowledgement arrives includes one.
+//! A node measures its own fsyncs. No message reports the fsyncs of its peers, but the time until a
+//! vote or an acknowledgement arrives includes one.
 
 #[cfg(test)]
 mod tests;
@@ -76,8 +76,8 @@ impl DiskTimes {
     /// Measures an fsync that has completed.
     pub(in crate::engine) fn done(&mut self, op: OpId, now: Instant) {
         while let Some((sync, requested)) = self.syncs.pop_front_if(|(sync, _)| sync.0 <= op.0) {
-            // The wait for the previous fsync does not count. Nor does an fsync whose result arrives together
-            // with the previous result.
+            // The wait for the previous fsync does not count. Nor does an fsync whose result
+            // arrives together with the previous result.
             let began = requested.max(self.last_fsyncs[0].ended);
             if sync == op && (began < now || requested == now) {
                 self.last_fsyncs = [Measurement::new(began, now), self.last_fsyncs[0]];
@@ -126,7 +126,12 @@ impl DiskTimes {
 
     /// Measures the time until a vote or an acknowledgement.
     #[inline(always)]
-    pub(in crate::engine) fn received(&mut self, from: &NodeId, message: &DurableMessage, now: Instant) {
+    pub(in crate::engine) fn received(
+        &mut self,
+        from: &NodeId,
+        message: &DurableMessage,
+        now: Instant,
+    ) {
         let Some(peer) = self.peer(from) else { return };
         let began = match message {
             // A pre-vote or a refusal may need no fsync.
@@ -152,8 +157,8 @@ impl DiskTimes {
         }
     }
 
-    /// Returns what is too slow for this election timeout. `leader_term` is the term in which this node
-    /// leads, if it does.
+    /// Returns what is too slow for this election timeout. `leader_term` is the term in which this
+    /// node leads, if it does.
     pub(in crate::engine) fn too_slow(
         &self,
         now: Instant,
@@ -161,18 +166,25 @@ impl DiskTimes {
         leader_term: Option<Term>,
     ) -> SlowDisks {
         let [last, before] = self.last_fsyncs;
-        let waiting = self.syncs.front().map(|(_, requested)| now.since((*requested).max(last.ended)));
+        let waiting =
+            self.syncs.front().map(|(_, requested)| now.since((*requested).max(last.ended)));
         // A single fsync that lets a leader stay is no reason to act.
         let threshold = if before.took >= timeout / 2 { timeout / 2 } else { timeout };
         let took = Some(last.recent(now, timeout)).filter(|took| *took >= threshold);
         let fsync = took.max(waiting.filter(|waiting| *waiting >= timeout));
         let slow = |(id, peer): &(NodeId, Peer)| {
-            let waiting =
-                peer.appended.filter(|(last, _)| Some(last.term) == leader_term).map(|(_, at)| now.since(at));
+            let waiting = peer
+                .appended
+                .filter(|(last, _)| Some(last.term) == leader_term)
+                .map(|(_, at)| now.since(at));
             let took = peer.answer.recent(now, timeout).max(waiting.unwrap_or_default());
             (took >= timeout).then(|| (id.clone(), took))
         };
-        SlowDisks { election_timeout: timeout, fsync, peers: self.peers.iter().filter_map(slow).collect() }
+        SlowDisks {
+            election_timeout: timeout,
+            fsync,
+            peers: self.peers.iter().filter_map(slow).collect(),
+        }
     }
 }
 

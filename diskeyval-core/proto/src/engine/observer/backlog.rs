@@ -1,5 +1,5 @@
-//! What an observer has received from its member, and not used yet: entries wait for the disk, and answers
-//! for the entries before them.
+//! What an observer has received from its member, and not used yet: entries wait for the disk, and
+//! answers for the entries before them.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -43,14 +43,18 @@ impl Backlog {
         !self.entries.is_empty()
     }
 
-    /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows them to
-    /// be committed.
+    /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows
+    /// them to be committed.
     pub(super) fn has_unconfirmed_tail(&self, raft: &Raft) -> bool {
         self.entries.is_empty() && self.received > raft.commit()
     }
 
     /// Queues entries that begin at index `first`. Fails unless they continue the queued entries.
-    pub(super) fn push_entries(&mut self, first: Index, entries: Vec<Entry>) -> Result<(), CloseReason> {
+    pub(super) fn push_entries(
+        &mut self,
+        first: Index,
+        entries: Vec<Entry>,
+    ) -> Result<(), CloseReason> {
         let is_valid_index = (Index(1)..=Index::MAX_VALID).contains(&first);
         let breaks_sequence = self.has_entries() && first != self.received.next();
         if !is_valid_index || breaks_sequence {
@@ -84,19 +88,21 @@ impl Backlog {
 
     pub(super) fn push_message(&mut self, message: ClientMessage) {
         self.bytes += message_size(&message);
-        // A member that finds a result in a snapshot of its leader sends that result before the snapshot.
+        // A member that finds a result in a snapshot of its leader sends that result before the
+        // snapshot.
         let revision = match &message {
-            ClientMessage::Written { result: Ok(result), .. } | ClientMessage::ReadBack { result, .. } => {
-                result.revision
-            }
+            ClientMessage::Written { result: Ok(result), .. }
+            | ClientMessage::ReadBack { result, .. } => result.revision,
             _ => 0,
         };
         self.messages.push_back((self.received.max(Index(revision)), message));
     }
 
-    /// Drops all but the entries, since the connection has ended. Requests are sent to the next member again.
+    /// Drops all but the entries, since the connection has ended. Requests are sent to the next
+    /// member again.
     pub(super) fn end_connection(&mut self) {
-        self.bytes -= self.messages.drain(..).map(|(_, message)| message_size(&message)).sum::<usize>();
+        self.bytes -=
+            self.messages.drain(..).map(|(_, message)| message_size(&message)).sum::<usize>();
         self.snapshot = None;
     }
 

@@ -1,5 +1,5 @@
-//! The member's side of observing. A *feed* is what a member sends to one of its observers: the entries that
-//! it has applied, or a snapshot if its log no longer has them.
+//! The member's side of observing. A *feed* is what a member sends to one of its observers: the
+//! entries that it has applied, or a snapshot if its log no longer has them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -49,9 +49,9 @@ impl Feeds {
         }
     }
 
-    /// Records the state of this member, and returns `true` if it is fit to serve observers. `is_lagging` is
-    /// what its leader reports; `None` without a leader. The time limits outlast a failover, and a lag that
-    /// only one report shows.
+    /// Records the state of this member, and returns `true` if it is fit to serve observers.
+    /// `is_lagging` is what its leader reports; `None` without a leader. The time limits outlast a
+    /// failover, and a lag that only one report shows.
     pub(in crate::engine) fn update_fitness(
         &mut self,
         is_lagging: Option<bool>,
@@ -71,8 +71,8 @@ impl Feeds {
             && is_within(self.kept_up_at, election_timeout * 2 + LAG_INTERVAL)
     }
 
-    /// Returns what to send to an observer that has the log up to `after`: the next applied entries, or a
-    /// snapshot, which this call begins.
+    /// Returns what to send to an observer that has the log up to `after`: the next applied
+    /// entries, or a snapshot, which this call begins.
     fn next_after(
         &mut self,
         conn: ConnId,
@@ -83,8 +83,8 @@ impl Feeds {
     ) -> Option<Queued> {
         let missing = kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?;
         if after == Index(0) || after < raft.log().base().index {
-            // A state that this node has installed meanwhile replaces the rest. The observer finds the mix
-            // malformed.
+            // A state that this node has installed meanwhile replaces the rest. The observer finds
+            // the mix malformed.
             let encoder = Encoder::new(frozen.share(raft, kv)?);
             let last = encoder.last().index;
             self.snapshots.insert(conn, encoder);
@@ -92,13 +92,14 @@ impl Feeds {
         }
         // A membership counts as 32 entries of a batch.
         let count = usize::try_from(missing).unwrap_or(usize::MAX).min(MAX_BATCH_ENTRIES / 32);
-        let entries: Vec<Bytes> = raft.log().batch(after.next(), CHUNK_BYTES).take(count).cloned().collect();
+        let entries: Vec<Bytes> =
+            raft.log().batch(after.next(), CHUNK_BYTES).take(count).cloned().collect();
         (!entries.is_empty()).then(|| Queued::Entries(after.next(), entries))
     }
 
-    /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to wait for
-    /// the next turn. If the memory of the state is corrupted, the observer finds the snapshot incomplete,
-    /// and asks another member.
+    /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to
+    /// wait for the next turn. If the memory of the state is corrupted, the observer finds the
+    /// snapshot incomplete, and asks another member.
     fn next_chunk(&mut self, conn: ConnId) -> Option<(Bytes, bool)> {
         if !self.allowance.may_send_or_defer() {
             return None;
@@ -106,7 +107,8 @@ impl Feeds {
         let encode = |encoder: &mut Encoder| {
             Some((self.allowance.encode(encoder, CHUNK_BYTES).ok()?, encoder.is_done()))
         };
-        let (bytes, done) = self.snapshots.get_mut(&conn).and_then(encode).unwrap_or((Bytes::new(), true));
+        let (bytes, done) =
+            self.snapshots.get_mut(&conn).and_then(encode).unwrap_or((Bytes::new(), true));
         if done {
             self.forget(conn);
         }
@@ -144,7 +146,9 @@ impl Feeds {
         let limit = limits.log_bytes.max(limits.buffer_bytes);
         let next = |conn, after| self.next_after(conn, after, frozen, raft, kv);
         transport.feed_observers(next, (raft.leader(), raft.term()), limit);
-        for (conn, _) in self.snapshots.extract_if(.., |_, encoder| frozen.is_outdated(encoder.last())) {
+        for (conn, _) in
+            self.snapshots.extract_if(.., |_, encoder| frozen.is_outdated(encoder.last()))
+        {
             transport.close_client(conn, CloseReason::Replaced);
         }
         self.allowance.renew();

@@ -1,25 +1,27 @@
 //! The observer's side of its connection to a member.
 //!
-//! An *observer* is a node outside the membership. It connects to one member as a client does, and that
-//! member sends it the *feed*: the committed entries, or a snapshot. The observer stores and applies them,
-//! and sends its own requests through the same member.
+//! An *observer* is a node outside the membership. It connects to one member as a client does, and
+//! that member sends it the *feed*: the committed entries, or a snapshot. The observer stores and
+//! applies them, and sends its own requests through the same member.
 //!
-//! Messages are handled in two stages, so that an answer never overtakes the entries that it reflects:
+//! Messages are handled in two stages, so that an answer never overtakes the entries that it
+//! reflects:
 //!
-//! 1. On arrival (`subscription/arrivals.rs`), they enter the *backlog*. Entries move on into the log as fast
-//!    as the disk takes them.
+//! 1. On arrival (`subscription/arrivals.rs`), they enter the *backlog*. Entries move on into the
+//!    log as fast as the disk takes them.
 //! 2. [`Subscription::advance`] handles each other message once the entries before it are applied.
 //!
 //! In each turn, `observer.rs` calls [`take_input`](Subscription::take_input) for each event of the
-//! connection, and `receive` for the first stage. At the end of the turn, it calls `advance`, and then
-//! [`keep_connected`](Subscription::keep_connected).
+//! connection, and `receive` for the first stage. At the end of the turn, it calls `advance`, and
+//! then [`keep_connected`](Subscription::keep_connected).
 //!
-//! In the message `LedBy`, the member names its leader and term. It sends that after all entries that it has
-//! applied. So at the first `LedBy` that names a leader, the observer has *caught up*.
+//! In the message `LedBy`, the member names its leader and term. It sends that after all entries
+//! that it has applied. So at the first `LedBy` that names a leader, the observer has *caught up*.
 //!
 //! The submodules:
 //!
-//! - `arrivals.rs`: the first stage, which also sets up a new connection when the member's `Welcome` arrives.
+//! - `arrivals.rs`: the first stage, which also sets up a new connection when the member's
+//!   `Welcome` arrives.
 //! - `feed_start.rs`: after which entry the observer asks the feed to begin.
 //! - `mode.rs`: whether the observer wants the feed at all.
 //! - `questions.rs`: the observer's requests for the member's status, and the member's answers.
@@ -41,7 +43,8 @@ use crate::store::gate::Receipt;
 use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientReply};
 use crate::types::{
-    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, Level, NodeId, Status, Term, Timer,
+    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, Level, NodeId, Status,
+    Term, Timer,
 };
 use feed_start::FeedStart;
 pub(super) use mode::Mode;
@@ -64,8 +67,8 @@ pub(super) struct Subscription {
     backlog: Backlog,
     /// Where in the log the feed begins (`subscription/feed_start.rs`).
     feed_start: FeedStart,
-    /// Set when the log has caught up with the present member. The receipt shows when those entries are
-    /// durable.
+    /// Set when the log has caught up with the present member. The receipt shows when those entries
+    /// are durable.
     caught_up: Option<Receipt>,
     /// The last `LedBy` of a member.
     leader: Option<KnownLeader>,
@@ -73,8 +76,8 @@ pub(super) struct Subscription {
     status: Option<ClientReply>,
     /// When the status is next requested.
     next_status_at: Instant,
-    /// What this node last told the member about itself, such as its zone. A `Welcome` sets this to the empty
-    /// description. `None` before the first one.
+    /// What this node last told the member about itself, such as its zone. A `Welcome` sets this to
+    /// the empty description. `None` before the first one.
     sent_description: Option<Description>,
 }
 
@@ -102,7 +105,12 @@ pub(super) struct NodeParts<'e> {
 }
 
 impl Subscription {
-    pub(super) fn new(cluster: ClusterId, uplink: Uplink, mode: Mode, level: Level) -> Subscription {
+    pub(super) fn new(
+        cluster: ClusterId,
+        uplink: Uplink,
+        mode: Mode,
+        level: Level,
+    ) -> Subscription {
         Subscription {
             cluster,
             uplink,
@@ -118,11 +126,12 @@ impl Subscription {
         }
     }
 
-    /// Returns the leader, if the member knows one, and the term. After a disconnect, the last known ones are
-    /// still returned for `grace`. `None` means that this observer knows neither.
+    /// Returns the leader, if the member knows one, and the term. After a disconnect, the last
+    /// known ones are still returned for `grace`. `None` means that this observer knows neither.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
         let KnownLeader { id, term, last_caught_up_at } = self.leader.as_ref()?;
-        (self.caught_up.is_some() || now.since(*last_caught_up_at) < grace).then_some((id.as_ref(), *term))
+        (self.caught_up.is_some() || now.since(*last_caught_up_at) < grace)
+            .then_some((id.as_ref(), *term))
     }
 
     /// Returns `true` if the log has caught up with the member, and is durable up to there.
@@ -139,8 +148,8 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Handles an event of a connection. Returns the connection if messages may have arrived on it, which
-    /// `receive` then takes.
+    /// Handles an event of a connection. Returns the connection if messages may have arrived on it,
+    /// which `receive` then takes.
     pub(super) fn take_input(&mut self, input: Input, node: &mut NodeParts<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) {
             self.choose_feed_start(node.raft);
@@ -159,16 +168,16 @@ impl Subscription {
         match self.backlog.store(node.raft) {
             Ok(()) => Ok(()),
             Err(LogMismatch) => {
-                // The feed does not continue the log. The connection closes, and the next one asks for an
-                // earlier start.
+                // The feed does not continue the log. The connection closes, and the next one asks
+                // for an earlier start.
                 let why = self.restart_feed_at_commit();
                 Err(why)
             }
         }
     }
 
-    /// Stores the entries and handles the messages that have waited. Returns the status of the member if that
-    /// has arrived.
+    /// Stores the entries and handles the messages that have waited. Returns the status of the
+    /// member if that has arrived.
     pub(super) fn advance(&mut self, node: &mut NodeParts<'_>) -> Option<Status> {
         let stored = self.store(node);
         self.renew_last_caught_up(node.now);
@@ -185,8 +194,8 @@ impl Subscription {
         status
     }
 
-    /// Records that the observer is still caught up, if it is. [`leader`](Self::leader) counts its grace from
-    /// then.
+    /// Records that the observer is still caught up, if it is. [`leader`](Self::leader) counts its
+    /// grace from then.
     fn renew_last_caught_up(&mut self, now: Instant) {
         if self.caught_up.is_some()
             && let Some(leader) = &mut self.leader
@@ -195,8 +204,9 @@ impl Subscription {
         }
     }
 
-    /// Handles each message of the backlog whose preceding entries are applied, up to the first one that
-    /// breaks the protocol. Leaves the last status that has arrived in `status`, also after such an error.
+    /// Handles each message of the backlog whose preceding entries are applied, up to the first one
+    /// that breaks the protocol. Leaves the last status that has arrived in `status`, also after
+    /// such an error.
     fn handle_backlog(
         &mut self,
         conn: ConnId,
@@ -219,8 +229,8 @@ impl Subscription {
         }
     }
 
-    /// Handles a message from the backlog, once the entries before it are applied. Returns the status of the
-    /// member if the message carries it.
+    /// Handles a message from the backlog, once the entries before it are applied. Returns the
+    /// status of the member if the message carries it.
     fn handle_queued_message(
         &mut self,
         conn: ConnId,
@@ -242,12 +252,12 @@ impl Subscription {
         Ok(None)
     }
 
-    /// Returns what the observer expects of its member, which sets the timeouts of the connection. `None`
-    /// means that it has no connection, and waits for its disk before it opens one.
+    /// Returns what the observer expects of its member, which sets the timeouts of the connection.
+    /// `None` means that it has no connection, and waits for its disk before it opens one.
     fn expectation(&self, requests: &PendingRequests, is_installing: bool) -> Option<Expectation> {
         if self.waits_for_disk(is_installing) {
-            // No member can help while the own disk is behind. An open connection is only checked for
-            // silence.
+            // No member can help while the own disk is behind. An open connection is only checked
+            // for silence.
             return self.uplink.is_connected().then_some(Expectation::SignOfLife);
         }
         let has_requests = requests.has_writes() || requests.has_reads();
@@ -286,7 +296,11 @@ impl Subscription {
     }
 
     /// Returns when the connection times out or is tried again, or when the status is due.
-    pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
+    pub(super) fn deadline(
+        &self,
+        requests: &PendingRequests,
+        is_installing: bool,
+    ) -> Option<Deadline> {
         let next_status_at = self.uplink.is_connected().then_some(self.next_status_at);
         let expectation = self.expectation(requests, is_installing)?;
         Some(self.uplink.deadline(expectation, requests)?.or(next_status_at, Timer::Request))

@@ -10,12 +10,13 @@ use crate::types::{Asker, Damage, Fault, Instant};
 
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) enum Phase {
-    /// The node reads its directory, and accepts no connections. A node without a directory skips this phase.
+    /// The node reads its directory, and accepts no connections. A node without a directory skips
+    /// this phase.
     Opening(Box<Opener>),
     /// The normal phase, also while the node waits for a cluster or for its admission.
     Serving,
-    /// The node refuses its program, and waits until the cluster can do without it. It still votes, leads,
-    /// answers local reads, and serves remote clients and observers.
+    /// The node refuses its program, and waits until the cluster can do without it. It still votes,
+    /// leads, answers local reads, and serves remote clients and observers.
     HandingOver(Box<Ending>),
     /// Leadership is being transferred and the log is being sealed. Then the node stops.
     Stopping {
@@ -28,7 +29,8 @@ pub(in crate::engine) enum Phase {
     Stopped,
     /// The node has stopped after a fault that endangers its guarantees.
     Halted(Fault),
-    /// The node has damaged files and does not take part in the cluster until it may reset its storage.
+    /// The node has damaged files and does not take part in the cluster until it may reset its
+    /// storage.
     Damaged(Damage, Box<NextIncarnation>),
 }
 
@@ -97,9 +99,11 @@ impl Phase {
         match self {
             Phase::HandingOver(ending) => ending.stop_requests,
             Phase::Stopping { stop_requests, .. } => stop_requests,
-            Phase::Opening(_) | Phase::Serving | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
-                Vec::new()
-            }
+            Phase::Opening(_)
+            | Phase::Serving
+            | Phase::Stopped
+            | Phase::Halted(_)
+            | Phase::Damaged(..) => Vec::new(),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What the cluster expects of a node. The value is computed: a stored one would need transitions for truncations, snapshots and
-//! reported removals.
+//! What the cluster expects of a node. The value is computed: a stored one would need transitions
+//! for truncations, snapshots and reported removals.
 
 use crate::engine::own::Admission;
 use crate::types::Index;
@@ -31,7 +31,12 @@ pub(in crate::engine) enum InLog {
 }
 
 impl Belonging {
-    pub(super) fn of(admission: &Admission, applied: Index, in_log: InLog, may_be_needed: bool) -> Belonging {
+    pub(super) fn of(
+        admission: &Admission,
+        applied: Index,
+        in_log: InLog,
+        may_be_needed: bool,
+    ) -> Belonging {
         if admission.is_member(applied) {
             return Belonging::Member;
         }
@@ -55,17 +60,23 @@ mod tests {
         let applied = Index(5);
         for removed_by in [None, Some(Index(4)), Some(applied), Some(Index(6))] {
             for in_log in [InLog::Nothing, InLog::Id, InLog::Incarnation] {
-                for (admitted, may_be_needed) in [(false, false), (false, true), (true, false), (true, true)]
+                for (admitted, may_be_needed) in
+                    [(false, false), (false, true), (true, false), (true, true)]
                 {
                     let admission = Admission { admitted, removed_by, is_reset: false };
                     let is_member = admitted && removed_by.is_none_or(|by| by <= applied);
-                    let is_seated = is_member || (in_log == InLog::Incarnation && removed_by.is_none());
+                    let is_seated =
+                        is_member || (in_log == InLog::Incarnation && removed_by.is_none());
                     let is_named = is_member || (in_log != InLog::Nothing && removed_by.is_none());
                     let is_outside = !is_named && !may_be_needed;
 
                     let found = Belonging::of(&admission, applied, in_log, may_be_needed);
-                    let bounds =
-                        [Belonging::Member, Belonging::Seated, Belonging::Expected, Belonging::Needed];
+                    let bounds = [
+                        Belonging::Member,
+                        Belonging::Seated,
+                        Belonging::Expected,
+                        Belonging::Needed,
+                    ];
                     assert_eq!(
                         bounds.map(|bound| found >= bound),
                         [is_member, is_seated, is_named, !is_outside],

@@ -1,5 +1,5 @@
-//! What a node reports to the other members besides consensus: whether its disk is full, whether programs watch for changes, whether it
-//! uses lease reads, and which entries all members hold.
+//! What a node reports to the other members besides consensus: whether its disk is full, whether
+//! programs watch for changes, whether it uses lease reads, and which entries all members hold.
 
 use core::time::Duration;
 
@@ -8,12 +8,12 @@ use crate::raft::Raft;
 use crate::transport::{Service, Transport};
 use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
 
-/// The bytes of log that a memory-only leader applies between two reports of what all members hold. A log of
-/// this size stays in the caches of a processor.
+/// The bytes of log that a memory-only leader applies between two reports of what all members hold.
+/// A log of this size stays in the caches of a processor.
 const REPLICATED_EVERY_BYTES: u64 = 256 << 10;
 
-/// The same with a disk, unless snapshots are frequent. So a quiet store keeps its whole log, from which a new member
-/// gets the history for watches.
+/// The same with a disk, unless snapshots are frequent. So a quiet store keeps its whole log, from
+/// which a new member gets the history for watches.
 const REPLICATED_EVERY_BYTES_ON_DISK: u64 = 2 << 20;
 
 /// What this node has last reported to the other members.
@@ -49,9 +49,13 @@ impl Announced {
         }
     }
 
-    /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns
-    /// `true` if it has notified them.
-    pub(in crate::engine) fn report_room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
+    /// Notifies the members when the disk of this node becomes full, and when it has room again.
+    /// Returns `true` if it has notified them.
+    pub(in crate::engine) fn report_room(
+        &mut self,
+        is_full: bool,
+        transport: &mut Transport,
+    ) -> bool {
         let has_changed = is_full != self.disk_full;
         if has_changed {
             self.disk_full = is_full;
@@ -60,9 +64,9 @@ impl Announced {
         has_changed
     }
 
-    /// Notifies the members when programs of this node begin to watch for changes. Then the leader does not
-    /// postpone its commit messages. The end is only reported after `idle_timeout` without watches, since a
-    /// program that has got an update usually waits for the next.
+    /// Notifies the members when programs of this node begin to watch for changes. Then the leader
+    /// does not postpone its commit messages. The end is only reported after `idle_timeout` without
+    /// watches, since a program that has got an update usually waits for the next.
     pub(in crate::engine) fn report_watching(
         &mut self,
         has_watches: bool,
@@ -81,7 +85,8 @@ impl Announced {
         }
     }
 
-    /// Returns `true` from time to time, when a leader should call [`Announced::report_replicated`].
+    /// Returns `true` from time to time, when a leader should call
+    /// [`Announced::report_replicated`].
     #[inline]
     pub(in crate::engine) fn take_due_check(&mut self, raft: &Raft) -> bool {
         let applied_bytes = raft.log().total_taken_bytes();
@@ -92,9 +97,9 @@ impl Announced {
         is_due
     }
 
-    /// Reports up to which entry all members hold the log, if this node leads, and returns that index. No member
-    /// ever needs these entries again: after a restart it has them on its disk, or has lost everything and gets a
-    /// snapshot.
+    /// Reports up to which entry all members hold the log, if this node leads, and returns that
+    /// index. No member ever needs these entries again: after a restart it has them on its disk, or
+    /// has lost everything and gets a snapshot.
     pub(in crate::engine) fn report_replicated(
         &mut self,
         raft: &Raft,
@@ -106,8 +111,8 @@ impl Announced {
         Some(up_to)
     }
 
-    /// Sends the version and the current reports to a newly linked peer. Without these messages, the peer
-    /// assumes that this node has room, has no watches, and uses lease reads.
+    /// Sends the version and the current reports to a newly linked peer. Without these messages,
+    /// the peer assumes that this node has room, has no watches, and uses lease reads.
     pub(in crate::engine) fn link_up(
         &self,
         peer: &NodeId,
@@ -115,7 +120,8 @@ impl Announced {
         raft: &Raft,
         transport: &mut Transport,
     ) {
-        let program = Service::Program { version: version.0, uses_lease_reads: raft.uses_lease_reads() };
+        let program =
+            Service::Program { version: version.0, uses_lease_reads: raft.uses_lease_reads() };
         transport.send_service(peer, program, &[]);
         if self.disk_full {
             transport.send_service(peer, Service::Room { is_full: true }, &[]);

@@ -1,13 +1,14 @@
 //! How far away the other members are.
 //!
-//! Each member times an echo of each other one every few seconds, in turns that happen anyway. The status
-//! shows the last round trip, which includes queues and busy processors. Load only ever adds to a round trip,
-//! so the *distance* of a peer is the least one on the present link. A link that was busy from its start has
-//! no quick round trip at all. But queues vary, and a route does not: so a problem is reported only after
-//! several round trips in a row have come close to the distance.
+//! Each member times an echo of each other one every few seconds, in turns that happen anyway. The
+//! status shows the last round trip, which includes queues and busy processors. Load only ever adds
+//! to a round trip, so the *distance* of a peer is the least one on the present link. A link that
+//! was busy from its start has no quick round trip at all. But queues vary, and a route does not:
+//! so a problem is reported only after several round trips in a row have come close to the
+//! distance.
 //!
-//! A route can also become longer while its link lasts. A full queue can be as steady as that, so the distance
-//! rises only while there is too little traffic to fill one.
+//! A route can also become longer while its link lasts. A full queue can be as steady as that, so
+//! the distance rises only while there is too little traffic to fill one.
 
 use alloc::format;
 use alloc::string::String;
@@ -26,7 +27,8 @@ const STEADY_ROUND_TRIPS: u32 = 6;
 /// So many round trips in a row, all longer than the distance and close to each other, replace it.
 const ROUND_TRIPS_OF_A_NEW_ROUTE: u32 = 12;
 
-/// More bytes than these between two measurements may have waited in a queue: about a megabit a second.
+/// More bytes than these between two measurements may have waited in a queue: about a megabit a
+/// second.
 const MAX_QUIET_TRAFFIC: u64 = 256 << 10;
 
 /// A peer at less than this distance is in the same place.
@@ -35,8 +37,9 @@ const MIN_FAR: Duration = Duration::from_millis(5);
 /// A nearer leader is no problem, however near the other voters are.
 const MIN_FAR_LEADER: Duration = Duration::from_millis(20);
 
-/// A leader is far if it is over so many times as far as the voters of a majority. Since each majority of the
-/// leader has one of those voters, it then commits more slowly than this node would.
+/// A leader is far if it is over so many times as far as the voters of a majority. Since each
+/// majority of the leader has one of those voters, it then commits more slowly than this node
+/// would.
 const FAR_LEADER_FACTOR: u32 = 2;
 
 /// An election takes a pre-vote, a vote and a first heartbeat.
@@ -53,7 +56,8 @@ pub(in crate::engine) struct Distances {
     /// The node's traffic up to the last measurement, and whether there was much just before it.
     traffic: u64,
     is_busy: bool,
-    /// Whether [`Distances::of_far_peer`] has a result for any peer. It is asked for each applied batch.
+    /// Whether [`Distances::of_far_peer`] has a result for any peer. It is asked for each applied
+    /// batch.
     has_far_peer: bool,
 }
 
@@ -85,10 +89,14 @@ impl Route {
 
         self.longer = match self.longer {
             _ if is_busy || is_close(round_trip, self.least) => None,
-            Some((least, count)) if is_close(round_trip, least) => Some((least.min(round_trip), count + 1)),
+            Some((least, count)) if is_close(round_trip, least) => {
+                Some((least.min(round_trip), count + 1))
+            }
             _ => Some((round_trip, 1)),
         };
-        if let Some((least, _)) = self.longer.take_if(|(_, count)| *count == ROUND_TRIPS_OF_A_NEW_ROUTE) {
+        if let Some((least, _)) =
+            self.longer.take_if(|(_, count)| *count == ROUND_TRIPS_OF_A_NEW_ROUTE)
+        {
             self.least = least;
             self.steady = STEADY_ROUND_TRIPS;
         }
@@ -100,8 +108,8 @@ impl Route {
 }
 
 impl Distances {
-    /// Returns `true` if it is time to measure, and then schedules the next measurement. `traffic` counts all bytes
-    /// so far.
+    /// Returns `true` if it is time to measure, and then schedules the next measurement. `traffic`
+    /// counts all bytes so far.
     pub(in crate::engine) fn take_due_measurement(&mut self, now: Instant, traffic: u64) -> bool {
         let is_due = now >= self.next_measurement_at;
         if is_due {
@@ -139,8 +147,12 @@ impl Distances {
         self.peers.get(peer).map(|route| route.least).filter(|distance| *distance >= MIN_FAR)
     }
 
-    /// Returns the leader and a description for the status, if this voter would be a much nearer one.
-    pub(in crate::engine) fn describe_far_leader(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
+    /// Returns the leader and a description for the status, if this voter would be a much nearer
+    /// one.
+    pub(in crate::engine) fn describe_far_leader(
+        &self,
+        node: Facts<'_>,
+    ) -> Option<(NodeId, String)> {
         let own_id = &node.own.id;
         let leader = node.raft.leader()?;
         let distance = self.peers.get(leader)?.confirmed_distance()?;
@@ -150,33 +162,43 @@ impl Distances {
             return None;
         }
         let is_much_nearer = |id: &NodeId| {
-            id == own_id || self.peers.get(id).is_some_and(|route| route.least * FAR_LEADER_FACTOR < distance)
+            id == own_id
+                || self
+                    .peers
+                    .get(id)
+                    .is_some_and(|route| route.least * FAR_LEADER_FACTOR < distance)
         };
         if !node.raft.configuration().is_majority(is_much_nearer) {
             return None;
         }
         let description = format!(
-            "the leader {leader} is far away: a round trip from {own_id} takes {} ms, over twice as long as \
-             to a majority of the voters, so requests are slow; give {own_id} a higher `leaderPriority`",
+            "the leader {leader} is far away: a round trip from {own_id} takes {} ms, over twice \
+             as long as to a majority of the voters, so requests are slow; give {own_id} a higher \
+             `leaderPriority`",
             millis(distance)
         );
         Some((leader.clone(), description))
     }
 
-    /// Returns this node and a description for the status, if it is a voter whose elections have too little
-    /// time.
-    pub(in crate::engine) fn describe_short_timeout(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
+    /// Returns this node and a description for the status, if it is a voter whose elections have
+    /// too little time.
+    pub(in crate::engine) fn describe_short_timeout(
+        &self,
+        node: Facts<'_>,
+    ) -> Option<(NodeId, String)> {
         let voters = node.raft.configuration().names();
-        let distances = voters.filter_map(|id| Some((self.peers.get(id)?.confirmed_distance()?, id)));
+        let distances =
+            voters.filter_map(|id| Some((self.peers.get(id)?.confirmed_distance()?, id)));
         let (distance, farthest) = distances.max()?;
         let timeout = node.settings.election_timeout;
-        if !is_voter(node) || distance < MIN_FAR || timeout >= distance * ROUND_TRIPS_OF_AN_ELECTION {
+        if !is_voter(node) || distance < MIN_FAR || timeout >= distance * ROUND_TRIPS_OF_AN_ELECTION
+        {
             return None;
         }
         let description = format!(
-            "the election timeout of {} ms is less than three round trips to {farthest}, which take {} ms \
-             each, so elections can fail; set `electionTimeoutMs` to at least {} on all nodes, and \
-             `proposalTimeoutMs` and `rpcTimeoutMs` to five times that",
+            "the election timeout of {} ms is less than three round trips to {farthest}, which \
+             take {} ms each, so elections can fail; set `electionTimeoutMs` to at least {} on \
+             all nodes, and `proposalTimeoutMs` and `rpcTimeoutMs` to five times that",
             millis(timeout),
             millis(distance),
             millis(distance * ADVISED_ROUND_TRIPS).next_multiple_of(100)
@@ -198,13 +220,17 @@ mod tests {
         distance_with_traffic(MAX_QUIET_TRAFFIC + 1, round_trips)
     }
 
-    fn distance_with_traffic(bytes: u64, round_trips: impl IntoIterator<Item = u64>) -> Option<u64> {
+    fn distance_with_traffic(
+        bytes: u64,
+        round_trips: impl IntoIterator<Item = u64>,
+    ) -> Option<u64> {
         let peer = NodeId::new("n2").expect("a name");
         let mut distances = Distances::default();
         for (number, round_trip) in (1..).zip(round_trips) {
-            assert!(
-                distances.take_due_measurement(Instant::ZERO + INTERVAL * number, bytes * u64::from(number))
-            );
+            assert!(distances.take_due_measurement(
+                Instant::ZERO + INTERVAL * number,
+                bytes * u64::from(number)
+            ));
             distances.record(&peer, Duration::from_millis(round_trip));
         }
         distances.peers.get(&peer)?.confirmed_distance().map(millis)
@@ -230,8 +256,16 @@ mod tests {
 
     #[test]
     fn load_is_no_distance() {
-        assert_eq!(distance_after([1].into_iter().chain([400; 100])), None, "one round trip was quick");
+        assert_eq!(
+            distance_after([1].into_iter().chain([400; 100])),
+            None,
+            "one round trip was quick"
+        );
         assert_eq!(distance_after([400; 100].into_iter().chain([1])), None, "the last one is");
-        assert_eq!(distance_after([200, 210, 205, 320].into_iter().cycle().take(100)), None, "they vary");
+        assert_eq!(
+            distance_after([200, 210, 205, 320].into_iter().cycle().take(100)),
+            None,
+            "they vary"
+        );
     }
 }

@@ -1,13 +1,14 @@
-//! Notices a far member that keeps losing the race for a key, so that the updates of this node can give way
-//! to it.
+//! Notices a far member that keeps losing the race for a key, so that the updates of this node can
+//! give way to it.
 //!
-//! A far member's update fails if any other comes within a round trip after its read. Near nodes may never
-//! leave such a gap: they pause for a few of their own commits, and at different times. But the failed
-//! updates are in the log, so all nodes learn of them at about the same time. From the second one on, each
-//! node asks its program to leave that key alone for one more attempt of that member.
+//! A far member's update fails if any other comes within a round trip after its read. Near nodes
+//! may never leave such a gap: they pause for a few of their own commits, and at different times.
+//! But the failed updates are in the log, so all nodes learn of them at about the same time. From
+//! the second one on, each node asks its program to leave that key alone for one more attempt of
+//! that member.
 //!
-//! This is only advice to the program (`transaction/pauses.rs` of the host). It changes no result, and delays
-//! no request.
+//! This is only advice to the program (`transaction/pauses.rs` of the host). It changes no result,
+//! and delays no request.
 
 use core::time::Duration;
 
@@ -16,12 +17,12 @@ use bytes::Bytes;
 use crate::small::SmallMap;
 use crate::types::{Condition, Expect, Instant, OpResult, Operations, SessionId, Update};
 
-/// The length of a pause, in round trips. An attempt takes two, or three if its read needs a round of the
-/// leader.
+/// The length of a pause, in round trips. An attempt takes two, or three if its read needs a round
+/// of the leader.
 const PAUSE_ROUND_TRIPS: u32 = 4;
 
-/// A member that still loses after so many round trips loses to writes that do not pause, or repeats an
-/// outdated condition. It gets no pause for as long again.
+/// A member that still loses after so many round trips loses to writes that do not pause, or
+/// repeats an outdated condition. It gets no pause for as long again.
 const PATIENCE_ROUND_TRIPS: u32 = 16;
 
 /// The most races that are followed at once.
@@ -54,9 +55,13 @@ impl Losses {
 }
 
 /// Returns the key whose revision has kept a batch from taking effect, if that is why it failed.
-pub(in crate::engine) fn contended_key(operations: &Operations, results: &[OpResult]) -> Option<Bytes> {
-    let failed =
-        results.iter().position(|result| matches!(result, OpResult::Mismatch { actual: Some(_) }))?;
+pub(in crate::engine) fn contended_key(
+    operations: &Operations,
+    results: &[OpResult],
+) -> Option<Bytes> {
+    let failed = results
+        .iter()
+        .position(|result| matches!(result, OpResult::Mismatch { actual: Some(_) }))?;
     let operation = operations.iter().nth(failed)?;
     // A copy, since the key shares its memory with the whole entry.
     matches!(operation.condition, Some(Condition::Is(Expect::Revision(_))))
@@ -75,7 +80,10 @@ impl FarUpdates {
         self.0.retain(|_, losses| !losses.is_outdated(now));
         let race = (key, session);
         if self.0.len() < MAX_RACES || self.0.contains_key(&race) {
-            self.0.entry(race).or_insert(Losses { distance, first_at: now, last_at: now }).last_at = now;
+            self.0
+                .entry(race)
+                .or_insert(Losses { distance, first_at: now, last_at: now })
+                .last_at = now;
         }
     }
 

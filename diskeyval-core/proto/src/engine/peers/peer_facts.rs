@@ -1,5 +1,5 @@
-//! What members report to each other for their status: the version of each program, and how far each member lags behind
-//! the leader. A member that lags sends its observers away.
+//! What members report to each other for their status: the version of each program, and how far
+//! each member lags behind the leader. A member that lags sends its observers away.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -13,8 +13,8 @@ use crate::types::{Instant, NodeId, ProgramVersion, Term};
 /// How often a leader checks the lags.
 pub(in crate::engine) const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The members that have not caught up, each with the number of committed entries that it lacks, if the
-/// leader knows it.
+/// The members that have not caught up, each with the number of committed entries that it lacks, if
+/// the leader knows it.
 type Lags = Vec<(NodeId, Option<u64>)>;
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -23,7 +23,8 @@ pub(in crate::engine) struct PeerFacts {
     versions: SmallMap<NodeId, ProgramVersion>,
     /// The term of the report in `lags`.
     lags_term: Term,
-    /// The last report of a leader, which may be this node. A cluster whose members keep up has no reports.
+    /// The last report of a leader, which may be this node. A cluster whose members keep up has no
+    /// reports.
     lags: Lags,
     /// When the lags are next checked.
     next_check_at: Instant,
@@ -81,7 +82,8 @@ impl PeerFacts {
         if self.lags_term == raft.term() { &self.lags } else { &[] }
     }
 
-    /// Returns whether the leader has reported that a member does not keep up; `None` without a leader.
+    /// Returns whether the leader has reported that a member does not keep up; `None` without a
+    /// leader.
     pub(in crate::engine) fn is_lagging(&self, member: &NodeId, raft: &Raft) -> Option<bool> {
         raft.leader()?;
         Some(self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))

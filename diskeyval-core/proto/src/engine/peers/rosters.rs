@@ -1,6 +1,7 @@
 //! Lets each member list all replicas, and notice a rotation of the secret that stands still.
 //!
-//! For both, members exchange *rosters*: a roster lists the secrets that a member uses, and the observers that it serves.
+//! For both, members exchange *rosters*: a roster lists the secrets that a member uses, and the
+//! observers that it serves.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -51,7 +52,8 @@ impl Rosters {
         self.peers.remove(peer);
     }
 
-    /// Sends this node's roster to all members if it has changed, at most once in [`REPORT_INTERVAL`].
+    /// Sends this node's roster to all members if it has changed, at most once in
+    /// [`REPORT_INTERVAL`].
     #[inline]
     pub(in crate::engine) fn report(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
         if self.next_report_at <= now {
@@ -75,7 +77,11 @@ impl Rosters {
         }
         let rosters = self.peers.values().chain([&self.own]);
         let lists = rosters.flat_map(|roster| {
-            roster.observers.iter().map(|(_, description)| &description.secrets).chain([&roster.secrets])
+            roster
+                .observers
+                .iter()
+                .map(|(_, description)| &description.secrets)
+                .chain([&roster.secrets])
         });
         self.rotation.update(lists, now);
     }
@@ -89,18 +95,27 @@ impl Rosters {
         self.peers.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
     }
 
-    /// Returns the observers of this node and of all linked members. An observer that moves to another member
-    /// may be in two rosters, and is listed once.
+    /// Returns the observers of this node and of all linked members. An observer that moves to
+    /// another member may be in two rosters, and is listed once.
     pub(in crate::engine) fn observers(&self) -> Vec<MemberStatus> {
-        let all = self.peers.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
+        let all = self
+            .peers
+            .values()
+            .chain([&self.own])
+            .flat_map(|roster| roster.observers.iter().cloned());
         all.collect::<SmallMap<NodeId, Description>>()
             .into_iter()
             .map(|(id, description)| description.into_observer(id))
             .collect()
     }
 
-    /// Returns `true` if no rotation is making progress: there is none, or it stands still. `own_secrets` are those in use now.
-    pub(in crate::engine) fn are_secrets_settled(&self, now: Instant, own_secrets: &[String]) -> bool {
+    /// Returns `true` if no rotation is making progress: there is none, or it stands still.
+    /// `own_secrets` are those in use now.
+    pub(in crate::engine) fn are_secrets_settled(
+        &self,
+        now: Instant,
+        own_secrets: &[String],
+    ) -> bool {
         // A list that has come since the last report is progress, too.
         let is_known = |list: &[String]| {
             list.is_empty() || self.rotation.fewest_users.keys().any(|known| known[..] == *list)
@@ -115,12 +130,12 @@ impl Rosters {
     }
 }
 
-/// A rotation makes progress when a list of secrets appears or vanishes, or when one of several has fewer users than ever. So
-/// replicas that come and go cannot hide a standstill.
+/// A rotation makes progress when a list of secrets appears or vanishes, or when one of several has
+/// fewer users than ever. So replicas that come and go cannot hide a standstill.
 #[derive(Clone, Debug, Default, Hash)]
 struct Rotation {
-    /// For each list of secrets in use, the smallest number of replicas that have used it since the set of
-    /// lists last changed.
+    /// For each list of secrets in use, the smallest number of replicas that have used it since the
+    /// set of lists last changed.
     fewest_users: SmallMap<Vec<String>, usize>,
     /// When the rotation last made progress.
     progressed_at: Instant,
@@ -134,7 +149,8 @@ impl Rotation {
             *users.entry(list).or_default() += 1;
         }
         if !users.keys().copied().eq(self.fewest_users.keys()) {
-            self.fewest_users = users.into_iter().map(|(list, count)| (list.clone(), count)).collect();
+            self.fewest_users =
+                users.into_iter().map(|(list, count)| (list.clone(), count)).collect();
             self.progressed_at = now;
         } else if users.len() > 1 {
             for (fewest, count) in self.fewest_users.values_mut().zip(users.into_values()) {
@@ -153,7 +169,8 @@ mod tests {
 
     #[test]
     fn the_first_step_of_a_rotation_is_progress_at_once() {
-        let (old, both) = (alloc::vec![String::from("a")], alloc::vec![String::from("a"), String::from("b")]);
+        let (old, both) =
+            (alloc::vec![String::from("a")], alloc::vec![String::from("a"), String::from("b")]);
         let (mut rosters, later) = (Rosters::default(), Instant::ZERO + STANDSTILL_TIMEOUT);
         rosters.rotation.update([&old].into_iter(), Instant::ZERO);
         assert!(rosters.are_secrets_settled(later, &old));

@@ -1,16 +1,20 @@
-//! When committed entries are applied. Messages leave at the end of a turn, so whatever a turn applies delays them.
+//! When committed entries are applied. Messages leave at the end of a turn, so whatever a turn
+//! applies delays them.
 //!
-//! 1. A turn that has new entries to send or to acknowledge leaves committed entries to the next turn, which follows at once. The
-//!    other nodes work meanwhile.
-//! 2. A leader applies a long run of writes in parts, so that the program can react to the first answers, and its next writes can
-//!    travel while the rest is applied.
-//! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also in the replay after a restart and when
-//!    masses of keys expire. Followers acknowledge before they apply, so the entries of one turn add to the allowance of the next.
-//!    Otherwise reading would outrun applying.
-//! 4. A turn ends at the entry after which this voter's snapshot is due. Otherwise a burst would bring the snapshots of all voters together.
+//! 1. A turn that has new entries to send or to acknowledge leaves committed entries to the next
+//!    turn, which follows at once. The other nodes work meanwhile.
+//! 2. A leader applies a long run of writes in parts, so that the program can react to the first
+//!    answers, and its next writes can travel while the rest is applied.
+//! 3. A turn ends once it has touched a number of bytes. That bounds its time and its events, also
+//!    in the replay after a restart and when masses of keys expire. Followers acknowledge before
+//!    they apply, so the entries of one turn add to the allowance of the next. Otherwise reading
+//!    would outrun applying.
+//! 4. A turn ends at the entry after which this voter's snapshot is due. Otherwise a burst would
+//!    bring the snapshots of all voters together.
 //!
-//! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
-//! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
+//! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a
+//! driver that keeps every deadline. A program that drives an engine by hand may stop when no
+//! message is left, so adapters have to ask for it.
 
 use crate::config::Settings;
 use crate::kv::Machine;
@@ -18,8 +22,8 @@ use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::types::{Index, Instant};
 
-/// A leader applies half of its unapplied log in a turn, but at least this number of entries. Smaller parts
-/// cost more in messages than they save in waiting.
+/// A leader applies half of its unapplied log in a turn, but at least this number of entries.
+/// Smaller parts cost more in messages than they save in waiting.
 const MIN_PART_ENTRIES: u64 = 32;
 
 #[derive(Clone, Debug, Hash)]
@@ -64,9 +68,14 @@ impl Applying {
         }
     }
 
-    /// Sets the limits of a new turn. `snapshot_at` is the total of applied bytes at which the next snapshot
-    /// is due.
-    pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine, snapshot_at: Option<u64>) {
+    /// Sets the limits of a new turn. `snapshot_at` is the total of applied bytes at which the next
+    /// snapshot is due.
+    pub(in crate::engine) fn begin_turn(
+        &mut self,
+        raft: &Raft,
+        kv: &Machine,
+        snapshot_at: Option<u64>,
+    ) {
         let is_ahead = |at: &u64| self.may_wait && *at > raft.log().total_taken_bytes();
         self.snapshot_at = snapshot_at.filter(is_ahead).unwrap_or(u64::MAX);
         self.began_with = (raft.log().last().index, kv.applied());
@@ -78,8 +87,8 @@ impl Applying {
         self.is_continued = core::mem::take(&mut self.is_due);
     }
 
-    /// Returns up to which entry this turn applies. If that leaves committed entries, the next turn is due at
-    /// once.
+    /// Returns up to which entry this turn applies. If that leaves committed entries, the next turn
+    /// is due at once.
     #[inline]
     pub(in crate::engine) fn limit(&mut self, raft: &Raft, applied: Index) -> Index {
         let commit = raft.commit();

@@ -1,12 +1,14 @@
-//! Keeps the real memory of the process below its limit, and near the *model*: the memory that the node expects to use.
+//! Keeps the real memory of the process below its limit, and near the *model*: the memory that the
+//! node expects to use.
 //!
-//! An allocator keeps values of one size together in pages. After most of them are deleted, each survivor pins its page, and values
-//! of other sizes need new pages.
+//! An allocator keeps values of one size together in pages. After most of them are deleted, each
+//! survivor pins its page, and values of other sizes need new pages.
 //!
-//! 1. When the process has grown well beyond the model, all keys are copied, a slice at a time. The copies fill few pages, and
-//!    the others become free.
-//! 2. When an eighth of the node's memory is all that is left, the node lowers its quota to the size of the state. But the quota stays
-//!    above a half: the memory may belong to the program, and a small store cannot give it back.
+//! 1. When the process has grown well beyond the model, all keys are copied, a slice at a time. The
+//!    copies fill few pages, and the others become free.
+//! 2. When an eighth of the node's memory is all that is left, the node lowers its quota to the
+//!    size of the state. But the quota stays above a half: the memory may belong to the program,
+//!    and a small store cannot give it back.
 
 use core::time::Duration;
 
@@ -39,19 +41,21 @@ pub(in crate::engine) struct Memory {
     pub(in crate::engine) limit: Option<ProcessLimit>,
     /// The last measurement.
     pub(in crate::engine) usage: Option<MemoryUsage>,
-    /// The minimum of the bytes by which the process has exceeded the model since the keys were last copied.
+    /// The minimum of the bytes by which the process has exceeded the model since the keys were
+    /// last copied.
     usual_excess: usize,
     /// The value of [`Machine::touched`] when the keys last began to be copied.
     touched_at_last_copy: u64,
     /// The next key to copy, and when. `None` unless the keys are being copied.
     next: Option<(Bytes, Instant)>,
-    /// The bytes that may be copied until the next measurement. A view keeps the originals alive, so copies can cost memory.
+    /// The bytes that may be copied until the next measurement. A view keeps the originals alive,
+    /// so copies can cost memory.
     allowance: usize,
 }
 
 impl Memory {
-    /// Records a measurement, and begins to copy the keys if that is likely to free memory. `model` and
-    /// `limit` are in bytes.
+    /// Records a measurement, and begins to copy the keys if that is likely to free memory. `model`
+    /// and `limit` are in bytes.
     pub(in crate::engine) fn record_usage(
         &mut self,
         usage: MemoryUsage,

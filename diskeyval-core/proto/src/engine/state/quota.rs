@@ -1,9 +1,11 @@
 //! The quota: the maximum size of the state, in bytes.
 //!
-//! 1. A member can have a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
+//! 1. A member can have a quota of its own, and reports it to the others (`quota/reports.rs`). The
+//!    smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
-//! 4. A node without a configured quota derives one from its memory: at its start, and when the memory changes (`quota/choice.rs`).
+//! 4. A node without a configured quota derives one from its memory: at its start, and when the
+//!    memory changes (`quota/choice.rs`).
 
 mod admission;
 mod choice;
@@ -18,8 +20,8 @@ pub(in crate::engine) use admission::OverQuota;
 use choice::Choice;
 use reports::PeerLimits;
 
-/// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole cluster, so one
-/// starved member must not take all room away.
+/// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole
+/// cluster, so one starved member must not take all room away.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
@@ -31,14 +33,15 @@ pub(in crate::engine) struct Quota {
     choice: Option<Choice>,
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
-    /// The size limit of this node's log in memory. It is no part of the quota, but is reported in the same message.
+    /// The size limit of this node's log in memory. It is no part of the quota, but is reported in
+    /// the same message.
     log_bytes: usize,
     /// The last report of each peer.
     peers: SmallMap<NodeId, PeerLimits>,
     /// The quota of the cluster, which is the smallest quota of any member, and that member.
     smallest: Option<(usize, NodeId)>,
-    /// The membership entry for which `smallest` is valid. `None` makes the next `refresh` compute it again: after a change of
-    /// any quota, and while a report may expire.
+    /// The membership entry for which `smallest` is valid. `None` makes the next `refresh` compute
+    /// it again: after a change of any quota, and while a report may expire.
     smallest_valid_for: Option<EntryId>,
 }
 
@@ -46,7 +49,8 @@ pub(in crate::engine) struct Quota {
 enum OwnQuota {
     /// The state of this node may have any size.
     None,
-    /// The node has not read its data yet. It will take the smallest of these sizes that holds the data (`choice.rs`).
+    /// The node has not read its data yet. It will take the smallest of these sizes that holds the
+    /// data (`choice.rs`).
     Undecided([usize; 3]),
     /// The configured or chosen quota.
     Fixed(usize),
@@ -70,9 +74,14 @@ impl Quota {
         }
     }
 
-    /// Returns this node's quota in force, which is lowered if memory is short. `None` if it is unlimited, or not chosen yet.
+    /// Returns this node's quota in force, which is lowered if memory is short. `None` if it is
+    /// unlimited, or not chosen yet.
     pub(in crate::engine) fn in_force(&self) -> Option<usize> {
-        if let OwnQuota::Fixed(quota) = self.unlowered { self.lowered.or(Some(quota)) } else { None }
+        if let OwnQuota::Fixed(quota) = self.unlowered {
+            self.lowered.or(Some(quota))
+        } else {
+            None
+        }
     }
 
     /// Returns the lowered quota of this node, while memory is short.
@@ -116,7 +125,8 @@ impl Quota {
     #[cold]
     fn find_smallest(&mut self, own_id: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
         let members = raft.configuration();
-        // Forget expired reports, and those of former members. A linked node may be about to become a member.
+        // Forget expired reports, and those of former members. A linked node may be about to become
+        // a member.
         self.peers.retain(|peer, reported| {
             reported.expires_at.is_none_or(|at| now < at)
                 && (members.has_member(peer) || transport.is_linked(peer))
@@ -127,7 +137,8 @@ impl Quota {
             .filter(|(_, node)| members.has_member(node))
             .min()
             .map(|(quota, node)| (quota, node.clone()));
-        // While a report may expire, `smallest_valid_for` stays `None`, so that each refresh looks again.
+        // While a report may expire, `smallest_valid_for` stays `None`, so that each refresh looks
+        // again.
         let has_expiring_report = self.peers.values().any(|reported| reported.expires_at.is_some());
         self.smallest_valid_for = (!has_expiring_report).then(|| members.entry());
     }

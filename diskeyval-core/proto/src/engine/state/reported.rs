@@ -34,13 +34,16 @@ impl Reported {
     }
 
     /// Records a leader as reported, and returns the event for it.
-    pub(in crate::engine) fn report_leader(&mut self, (leader, term): (Option<NodeId>, Term)) -> Event {
+    pub(in crate::engine) fn report_leader(
+        &mut self,
+        (leader, term): (Option<NodeId>, Term),
+    ) -> Event {
         self.leader = (leader.clone(), term);
         Event::Leader { leader, term }
     }
 
-    /// Returns one `Resync` instead of all unreported changes. The caller has checked that the state is
-    /// complete.
+    /// Returns one `Resync` instead of all unreported changes. The caller has checked that the
+    /// state is complete.
     pub(in crate::engine) fn resync(&mut self, applied: Index) -> Option<Event> {
         let is_due = core::mem::take(&mut self.is_resync_due) && self.listening;
         if !is_due {

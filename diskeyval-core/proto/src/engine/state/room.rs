@@ -6,8 +6,9 @@ use crate::raft::Raft;
 use crate::transport::WriteRejection;
 use crate::types::entry::OVERHEAD;
 
-/// Returns an error if the log has no room for an entry that renews leases or lets keys expire. These entries may use the end of
-/// the log that other entries leave, and do not wait for a load to pass.
+/// Returns an error if the log has no room for an entry that renews leases or lets keys expire.
+/// These entries may use the end of the log that other entries leave, and do not wait for a load to
+/// pass.
 pub(in crate::engine) fn check_reserve(
     raft: &Raft,
     limits: &Limits,
@@ -44,8 +45,8 @@ pub(in crate::engine) fn check_room(
     }
 }
 
-/// Returns an error if the disks have no room for a write. A leader whose own disk is full is about to
-/// transfer leadership, so the write goes to the next leader.
+/// Returns an error if the disks have no room for a write. A leader whose own disk is full is about
+/// to transfer leadership, so the write goes to the next leader.
 fn check_disks(raft: &Raft) -> Result<(), WriteRejection> {
     let result = if !raft.majority_has_room() {
         Err(WriteRejection::DiskFull)

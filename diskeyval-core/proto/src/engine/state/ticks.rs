@@ -1,17 +1,21 @@
-//! The time by which keys expire, and the entries that carry it. A *tick* is an entry that carries only the time.
+//! The time by which keys expire, and the entries that carry it. A *tick* is an entry that carries
+//! only the time.
 //!
-//! The present time is a part of the replicated state, and only entries advance it. A leader stamps them:
+//! The present time is a part of the replicated state, and only entries advance it. A leader stamps
+//! them:
 //!
-//! 1. It counts on from the time in the state by its own clock, and from one point for all of its term. So each node counts
-//!    for how long it has known the present time.
-//! 2. One turn counts for the patience at most: the election timeout, or more if the process keeps standing still. So time passes
-//!    while this node stays leader, but little passes because a machine slept, or because its clock jumped.
-//! 3. The count is never far ahead of the time in the state ([`Expiries::max_time_jump`]). An outage, or a full disk, lets nothing
-//!    expire all at once when it is over.
-//! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long as the one before, up to
-//!    [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
-//! 5. A node that restarts knows only the time in its log. So a leader writes the time when a member links to it, and before it
-//!    stops or hands over.
+//! 1. It counts on from the time in the state by its own clock, and from one point for all of its
+//!    term. So each node counts for how long it has known the present time.
+//! 2. One turn counts for the patience at most: the election timeout, or more if the process keeps
+//!    standing still. So time passes while this node stays leader, but little passes because a
+//!    machine slept, or because its clock jumped.
+//! 3. The count is never far ahead of the time in the state ([`Expiries::max_time_jump`]). An
+//!    outage, or a full disk, lets nothing expire all at once when it is over.
+//! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long
+//!    as the one before, up to [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which
+//!    expire more keys than the writes can set.
+//! 5. A node that restarts knows only the time in its log. So a leader writes the time when a
+//!    member links to it, and before it stops or hands over.
 
 use core::time::Duration;
 
@@ -22,13 +26,15 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::raft::Raft;
 use crate::types::{Content, Index, Instant, Term, millis};
 
-/// The shortest time between two rounds of ticks, unless the first round has left keys that were due.
+/// The shortest time between two rounds of ticks, unless the first round has left keys that were
+/// due.
 const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The size of a tick in the log.
 const TICK_BYTES: usize = 32;
 
-/// The maximum number of ticks in a round. A full round uses up the allowance of a turn (`applying.rs`).
+/// The maximum number of ticks in a round. A full round uses up the allowance of a turn
+/// (`applying.rs`).
 const MAX_TICKS_PER_ROUND: usize = 8;
 
 /// The number of operations in batches after which a tick follows, while keys are due.
@@ -61,20 +67,28 @@ struct Round {
     last: Index,
     /// The time in the ticks, in milliseconds.
     time: u64,
-    /// The number of ticks that the round was to have. Reset to zero if the next round finds no room.
+    /// The number of ticks that the round was to have. Reset to zero if the next round finds no
+    /// room.
     ticks: usize,
 }
 
 impl ExpiryClock {
     /// Counts the time since the last turn, up to `max_step`.
     #[inline(always)]
-    pub(in crate::engine) fn advance(&mut self, now: Instant, max_step: Duration, expiries: &Expiries) {
-        let elapsed = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
+    pub(in crate::engine) fn advance(
+        &mut self,
+        now: Instant,
+        max_step: Duration,
+        expiries: &Expiries,
+    ) {
+        let elapsed =
+            self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
         mutate!(counted, StallsSlowTtls => counted.min(Duration::from_millis(300)));
         self.reading += counted;
-        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.max_time_jump()));
+        let max_reading =
+            Duration::from_millis(expiries.time().saturating_add(expiries.max_time_jump()));
         if self.reading > max_reading {
             if is(Mutant::OutageAges) {
                 return;
@@ -83,8 +97,8 @@ impl ExpiryClock {
         }
     }
 
-    /// Follows the time in the state after an entry or a snapshot was applied. Ignores this leader's own
-    /// timestamps.
+    /// Follows the time in the state after an entry or a snapshot was applied. Ignores this
+    /// leader's own timestamps.
     pub(in crate::engine) fn follow(&mut self, raft: &Raft, kv: &Machine) {
         let is_from_other_leader = !raft.is_of_own_term(kv.applied());
         mutate!(is_from_other_leader, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
@@ -98,16 +112,21 @@ impl ExpiryClock {
         millis(self.reading)
     }
 
-    /// Returns the time for an entry that this leader appends. `None`: entries of its predecessors, which may have later times,
-    /// are not all applied yet.
+    /// Returns the time for an entry that this leader appends. `None`: entries of its predecessors,
+    /// which may have later times, are not all applied yet.
     pub(in crate::engine) fn stamp(&self, raft: &Raft, kv: &Machine) -> Option<u64> {
         raft.is_of_own_term(kv.applied()).then(|| self.time())
     }
 
-    /// Returns when this leader has to append an entry with the time: when something expires, and otherwise often enough that a
-    /// next leader knows it well.
+    /// Returns when this leader has to append an entry with the time: when something expires, and
+    /// otherwise often enough that a next leader knows it well.
     #[inline]
-    pub(in crate::engine) fn tick_at(&self, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
+    pub(in crate::engine) fn tick_at(
+        &self,
+        now: Instant,
+        raft: &Raft,
+        kv: &Machine,
+    ) -> Option<Instant> {
         if !raft.is_leader() {
             return None;
         }
@@ -121,7 +140,8 @@ impl ExpiryClock {
     fn tick_for(&self, first: u64, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
         let expiries = kv.expiries();
         let due = first.min(expiries.time().saturating_add(expiries.max_time_jump() / 2));
-        let is_under_way = self.last_round.term == raft.term() && self.last_round.last > kv.applied();
+        let is_under_way =
+            self.last_round.term == raft.term() && self.last_round.last > kv.applied();
         let is_ready = !is_under_way && raft.accepts_proposals() && self.stamp(raft, kv).is_some();
         if !is_ready {
             return None;
@@ -144,7 +164,8 @@ impl ExpiryClock {
         has_backlog
     }
 
-    /// Counts the operations of a write that this leader appends. Only batches can make keys expire.
+    /// Counts the operations of a write that this leader appends. Only batches can make keys
+    /// expire.
     pub(in crate::engine) fn on_write(&mut self, content: &Content) {
         if let Content::Batch(operations) = content {
             self.operations += operations.len();
@@ -165,8 +186,11 @@ impl ExpiryClock {
         if self.tick_at(now, raft, kv).is_none_or(|at| at > now) {
             return;
         }
-        let ticks =
-            if self.has_backlog(kv) { (2 * self.last_round.ticks).min(MAX_TICKS_PER_ROUND) } else { 1 };
+        let ticks = if self.has_backlog(kv) {
+            (2 * self.last_round.ticks).min(MAX_TICKS_PER_ROUND)
+        } else {
+            1
+        };
         let mut last_appended = None;
         for _ in 0..ticks {
             let Some(index) = self.append(settings, raft, kv) else { break };
@@ -210,19 +234,30 @@ impl ExpiryClock {
         raft: &mut Raft,
         kv: &Machine,
     ) {
-        let was_transferring_leadership =
-            core::mem::replace(&mut self.is_transferring_leadership, raft.is_transferring_leadership());
+        let was_transferring_leadership = core::mem::replace(
+            &mut self.is_transferring_leadership,
+            raft.is_transferring_leadership(),
+        );
         let has_new_link = core::mem::take(&mut self.has_new_link);
         // Each tick delays a transfer by a round trip, so a transfer gets only one.
-        let is_needed =
-            if self.is_transferring_leadership { !was_transferring_leadership } else { has_new_link };
+        let is_needed = if self.is_transferring_leadership {
+            !was_transferring_leadership
+        } else {
+            has_new_link
+        };
         if is_needed {
             self.write_time(settings, raft, kv);
         }
     }
 
-    /// Appends a tick if this node leads, something expires, and the time in the state is not the present one.
-    pub(in crate::engine) fn write_time(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
+    /// Appends a tick if this node leads, something expires, and the time in the state is not the
+    /// present one.
+    pub(in crate::engine) fn write_time(
+        &mut self,
+        settings: &EngineSettings,
+        raft: &mut Raft,
+        kv: &Machine,
+    ) {
         let written = kv.expiries().time().max(self.last_round.time);
         if kv.expiries().earliest_time().is_some()
             && self.time() >= written.saturating_add(millis(MIN_ROUND_INTERVAL))

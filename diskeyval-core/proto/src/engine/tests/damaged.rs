@@ -10,8 +10,8 @@ use crate::prng::Seed;
 use crate::store::folder::Folder;
 use crate::store::{Origin, Record};
 use crate::types::{
-    ClusterId, Entry, Error, FileName, Genesis, Incarnation, Index, Instant, Membership, NodeId, Payload,
-    Refusal, Seat, Standing, StorageKind, Term, Ticket,
+    ClusterId, Entry, Error, FileName, Genesis, Incarnation, Index, Instant, Membership, NodeId,
+    Payload, Refusal, Seat, Standing, StorageKind, Term, Ticket,
 };
 
 const OWN: Incarnation = Incarnation(1);
@@ -20,19 +20,23 @@ fn id(name: &str) -> NodeId {
     NodeId::new(name).expect("a good name")
 }
 
-/// Returns the directory of a node in a cluster of three. Its fourth flush is corrupted, and a later one
-/// follows.
+/// Returns the directory of a node in a cluster of three. Its fourth flush is corrupted, and a
+/// later one follows.
 fn damaged() -> Folder {
     let seat = |name, bound| Seat { id: id(name), bound: Some(Incarnation(bound)), address: None };
     let members = Membership::of(alloc::vec![seat("n1", OWN.0), seat("n2", 2), seat("n3", 3)]);
     let genesis = Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members };
-    let entry =
-        |index, payload| Record::Entry { index: Index(index), bytes: Entry::new(Term(1), payload).bytes };
+    let entry = |index, payload| Record::Entry {
+        index: Index(index),
+        bytes: Entry::new(Term(1), payload).bytes,
+    };
     let ballot = |term| Record::Ballot { term: Term(term), vote: None };
-    let records = [entry(1, Payload::Genesis(genesis)), entry(2, Payload::Noop), ballot(2), ballot(3)];
+    let records =
+        [entry(1, Payload::Genesis(genesis)), entry(2, Payload::Noop), ballot(2), ballot(3)];
     let mut folder = Folder::default();
     let cluster_name = "diskeyval".into();
-    let origin = Origin { node: id("n1"), cluster_name, incarnation: OWN, salt: 5, segment_bytes: 32 << 10 };
+    let origin =
+        Origin { node: id("n1"), cluster_name, incarnation: OWN, salt: 5, segment_bytes: 32 << 10 };
     let mut store = folder.open(origin, Duration::MAX);
     for record in records {
         let _ = store.record(|| record);
@@ -55,11 +59,14 @@ struct Turns {
 
 impl Turns {
     fn start(folder: Folder) -> Turns {
-        let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
+        let config =
+            Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
         let config = config.expect("good names").persist("its disk").bootstrap();
-        let engine = Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(1));
+        let engine =
+            Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(1));
         let (done, answers) = (Vec::new(), Vec::new());
-        let mut turns = Turns { engine, folder, is_full_for: |_| false, done, answers, now: Instant::ZERO };
+        let mut turns =
+            Turns { engine, folder, is_full_for: |_| false, done, answers, now: Instant::ZERO };
         turns.settle();
         turns
     }
@@ -74,7 +81,8 @@ impl Turns {
                 match effect {
                     Effect::Disk { op, what } => {
                         let is_full = (self.is_full_for)(&what);
-                        let result = if is_full { Err(DiskError::Full) } else { self.folder.perform(&what) };
+                        let result =
+                            if is_full { Err(DiskError::Full) } else { self.folder.perform(&what) };
                         self.done.push(Input::Disk { op, result });
                     }
                     Effect::Answer { answer, .. } => self.answers.push(answer),
@@ -112,7 +120,8 @@ fn a_recovery_on_a_full_disk_changes_nothing() {
     assert!(matches!(turns.engine.status().standing, Standing::Damaged(_)));
     turns.is_full_for = |op| matches!(op, DiskOp::Create { .. });
     let answer = turns.recover();
-    let Some(Answer::Recovered(Err(Error::Refused(Refusal::NothingToRecover { why })))) = &answer else {
+    let Some(Answer::Recovered(Err(Error::Refused(Refusal::NothingToRecover { why })))) = &answer
+    else {
         panic!("{answer:?}");
     };
     assert!(why.contains("make room"), "{why}");
@@ -124,7 +133,8 @@ fn a_recovery_on_a_full_disk_changes_nothing() {
     assert!(turns.engine.is_leader(), "{:?}", turns.engine.status());
 }
 
-/// At this point the files are those of the new cluster, so the node waits like one that starts there.
+/// At this point the files are those of the new cluster, so the node waits like one that starts
+/// there.
 #[test]
 fn a_recovered_node_waits_for_room_for_its_log() {
     let mut turns = Turns::start(damaged());

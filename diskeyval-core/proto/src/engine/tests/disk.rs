@@ -1,4 +1,5 @@
-//! A node and its directory over several restarts: segments, snapshots, full disks, failed syncs, seals.
+//! A node and its directory over several restarts: segments, snapshots, full disks, failed syncs,
+//! seals.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -33,8 +34,8 @@ fn segments_are_deleted_after_snapshots() {
     let hash = node.engine.state_hash();
     let snapshots = files(&node).iter().filter(|file| file.starts_with("snapshot")).count();
     assert_eq!(snapshots, 1, "{:?}", files(&node));
-    // 400 writes of a kilobyte, each with a flush of one block, need 1.6 MiB. A snapshot is due after 64
-    // KiB of entries.
+    // 400 writes of a kilobyte, each with a flush of one block, need 1.6 MiB. A snapshot is due
+    // after 64 KiB of entries.
     let bytes: usize = node.folder.files.values().map(Vec::len).sum();
     assert!(bytes < 700 << 10, "{bytes} bytes in {:?}", files(&node));
     let mut node = node.restart();
@@ -47,7 +48,11 @@ fn segments_are_deleted_after_snapshots() {
         assert_eq!(node.keys(), 51, "life {run}");
     }
     let segments = files(&node).iter().filter(|file| file.starts_with("wal")).count();
-    assert!(segments <= 8, "segments of lives in which nothing was written are given up: {:?}", files(&node));
+    assert!(
+        segments <= 8,
+        "segments of lives in which nothing was written are given up: {:?}",
+        files(&node)
+    );
 }
 
 /// Without a snapshot, each start adds a segment. Their number must stay within the limit.
@@ -85,8 +90,11 @@ fn changes_are_not_reported_again_after_a_restart() {
     node.set("before", 10).expect("a write");
     let mut node = node.restart();
     node.set("after", 10).expect("a write");
-    let told: Vec<_> =
-        node.events.iter().filter(|e| matches!(e, Event::Change(_) | Event::Resync { .. })).collect();
+    let told: Vec<_> = node
+        .events
+        .iter()
+        .filter(|e| matches!(e, Event::Change(_) | Event::Resync { .. }))
+        .collect();
     assert!(
         matches!(told[..], [Event::Resync { .. }, Event::Change(change)] if change.key == "after"),
         "{told:?}"
@@ -104,8 +112,8 @@ fn cut_short(folder: &Folder, run: u64, at: fn(&DiskOp) -> bool) -> Folder {
     node.folder
 }
 
-/// A process reads a flush from the page cache that is not durable, and the machine crashes during the next
-/// start. Until another copy of these entries is durable, the original must stay.
+/// A process reads a flush from the page cache that is not durable, and the machine crashes during
+/// the next start. Until another copy of these entries is durable, the original must stay.
 #[test]
 fn a_segment_stays_until_its_copy_is_durable() {
     let mut node = start(Folder::default(), 1);
@@ -133,11 +141,17 @@ fn a_failed_sync_halts_the_node_and_acknowledges_nothing() {
     let mut node = start(Folder::default(), 1);
     node.set("k", 10).expect("a write");
     node.refuses = |op| match op {
-        DiskOp::Sync { file: FileName::Segment(_) } => Some(DiskError::Failed("input/output error".into())),
+        DiskOp::Sync { file: FileName::Segment(_) } => {
+            Some(DiskError::Failed("input/output error".into()))
+        }
         _ => None,
     };
     let ended = node.set("lost", 10);
-    assert!(matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. }))), "{:?}", node.halted);
+    assert!(
+        matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. }))),
+        "{:?}",
+        node.halted
+    );
     assert!(matches!(ended, Err(Error::Unknown(_))), "it may have reached the disk: {ended:?}");
 }
 
@@ -145,7 +159,8 @@ fn a_failed_sync_halts_the_node_and_acknowledges_nothing() {
 fn a_request_to_stop_is_answered_even_if_the_disk_fails() {
     let mut node = start(Folder::default(), 1);
     node.set("before", 10).expect("a write");
-    node.refuses = |op| matches!(op, DiskOp::Write { .. }).then(|| DiskError::Failed("broken".into()));
+    node.refuses =
+        |op| matches!(op, DiskOp::Write { .. }).then(|| DiskError::Failed("broken".into()));
     node.ask(Request::Stop);
     assert!(matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. }))));
     assert!(matches!(node.answers[..], [Answer::Stopped]), "{:?}", node.answers);
@@ -156,7 +171,9 @@ fn a_full_disk_refuses_writes_and_serves_reads_until_there_is_room() {
     let mut node = start(Folder::default(), 1);
     node.set("k", 10).expect("a write");
     node.refuses = |op| match op {
-        DiskOp::Create { file: FileName::Segment(_) | FileName::Snapshot(_), .. } => Some(DiskError::Full),
+        DiskOp::Create { file: FileName::Segment(_) | FileName::Snapshot(_), .. } => {
+            Some(DiskError::Full)
+        }
         _ => None,
     };
     let mut refused = None;
@@ -196,7 +213,8 @@ fn a_node_without_room_to_start_reports_that_and_can_be_stopped() {
     assert!(matches!(node.answers[..], [Answer::Stopped]), "{:?}", node.answers);
 }
 
-/// A retry can take a long time. Meanwhile the rest of the last segment is reserved for the protocol.
+/// A retry can take a long time. Meanwhile the rest of the last segment is reserved for the
+/// protocol.
 #[test]
 fn a_disk_counts_as_full_during_a_retry() {
     let mut node = start(Folder::default(), 1);
@@ -215,9 +233,11 @@ fn a_corrupted_snapshot_is_written_again_once_there_is_room() {
     let mut node = start(Folder::default(), 1);
     node.set("a", 10).expect("a write");
     node.ask(Request::Snapshot);
-    node.refuses =
-        |op| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full);
-    let snapshots = node.folder.files.iter_mut().filter(|(file, _)| matches!(file, FileName::Snapshot(_)));
+    node.refuses = |op| {
+        matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full)
+    };
+    let snapshots =
+        node.folder.files.iter_mut().filter(|(file, _)| matches!(file, FileName::Snapshot(_)));
     for (_, bytes) in snapshots {
         bytes[70] ^= 4;
     }
@@ -255,8 +275,9 @@ fn the_reserve_file_is_created_once_there_is_room() {
 fn a_snapshot_without_room_is_repeated_after_a_pause() {
     let mut node = start(Folder::default(), 1);
     node.set("k", 10).expect("a write");
-    node.refuses =
-        |op| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full);
+    node.refuses = |op| {
+        matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full)
+    };
     let is_try = |op: &&DiskOp| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. });
     for _ in 0..3 {
         node.ask_within(Duration::from_millis(9_500), Request::Snapshot);
@@ -280,7 +301,8 @@ fn a_snapshot_without_room_is_repeated_after_a_pause() {
     assert!(matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_)))));
 }
 
-/// A disk that finishes one batch of operations in each turn would need 16 turns for the next segment, and the log needs 4.
+/// A disk that finishes one batch of operations in each turn would need 16 turns for the next
+/// segment, and the log needs 4.
 #[test]
 fn the_next_segment_keeps_pace_with_large_writes() {
     let mut settings = Settings { compact_every: 16 << 20, ..settings() };
@@ -291,7 +313,11 @@ fn the_next_segment_keeps_pace_with_large_writes() {
     for ticket in 100..110 {
         let request = Request::Write(crate::types::Command::set("k", value.clone()));
         let budget = Duration::from_secs(1);
-        node.inputs.push(crate::io::Input::Ask { ticket: crate::types::Ticket(ticket), request, budget });
+        node.inputs.push(crate::io::Input::Ask {
+            ticket: crate::types::Ticket(ticket),
+            request,
+            budget,
+        });
         let turns = (1..100).find(|_| {
             node.turn();
             node.answers.pop().is_some()
@@ -346,7 +372,8 @@ fn a_preallocated_segment_is_completed_once_there_is_room() {
     let refused = (0..100).find_map(|n| node.set(&n.to_string(), 60_000).err());
     assert_eq!(refused, Some(Error::Refused(Refusal::DiskFull)));
     let sizes = |node: &Node| -> Vec<usize> {
-        let segments = node.folder.files.iter().filter(|(file, _)| matches!(file, FileName::Segment(_)));
+        let segments =
+            node.folder.files.iter().filter(|(file, _)| matches!(file, FileName::Segment(_)));
         segments.map(|(_, bytes)| bytes.len()).collect()
     };
     assert_eq!(
@@ -368,7 +395,10 @@ fn an_idle_log_is_sealed_once_and_a_stopping_node_seals_its_log() {
     node.set("k", 10).expect("a write");
     node.advance(Duration::from_secs(5));
     let syncs = |node: &Node| {
-        node.ops.iter().filter(|op| matches!(op, DiskOp::Sync { file: FileName::Segment(_) })).count()
+        node.ops
+            .iter()
+            .filter(|op| matches!(op, DiskOp::Sync { file: FileName::Segment(_) }))
+            .count()
     };
     assert_eq!(syncs(&node), 2, "the write, and one seal");
     node.ops.clear();
@@ -398,7 +428,9 @@ fn a_torn_write_loses_no_durable_entry() {
     let (_, wal) = folder
         .files
         .iter_mut()
-        .rfind(|(file, bytes)| matches!(file, FileName::Segment(_)) && bytes.iter().any(|byte| *byte != 0))
+        .rfind(|(file, bytes)| {
+            matches!(file, FileName::Segment(_)) && bytes.iter().any(|byte| *byte != 0)
+        })
         .expect("a segment");
     let end = wal.iter().rposition(|byte| *byte != 0).expect("something").next_multiple_of(4096);
     wal[end..end + 3000].fill(0xa5);
@@ -406,8 +438,8 @@ fn a_torn_write_loses_no_durable_entry() {
     assert_eq!((node.halted.clone(), node.engine.status().keys), (None, 3));
 }
 
-/// Changes one bit at many positions of each file while the node runs. The node repairs the file, and a
-/// restart finds all data.
+/// Changes one bit at many positions of each file while the node runs. The node repairs the file,
+/// and a restart finds all data.
 #[test]
 fn corruption_is_repaired_while_a_node_runs() {
     let mut before = start(Folder::default(), 1);
@@ -427,7 +459,8 @@ fn corruption_is_repaired_while_a_node_runs() {
             node.advance(Duration::from_secs(20));
             node.set("c", 10).expect("a write");
             let aside = node.folder.aside.len();
-            let healed = node.events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
+            let healed =
+                node.events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
             let told: Vec<String> = node
                 .events
                 .iter()
@@ -515,7 +548,8 @@ fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
     assert!(small.1 <= 9 && large.1 > small.1, "{small:?} {large:?}");
 }
 
-/// Returns in how many of the next seconds the node asks for a read, and in how many it reads bytes.
+/// Returns in how many of the next seconds the node asks for a read, and in how many it reads
+/// bytes.
 fn seconds_with_reads(node: &mut Node, seconds: usize) -> (usize, usize) {
     let mut counts = (0, 0);
     for _ in 0..seconds {
@@ -546,7 +580,8 @@ fn a_node_asks_for_a_read_in_every_second_during_a_repair() {
     let mut node = start(Folder::default(), 1);
     node.set("a", 10).expect("a write");
     node.ask(Request::Snapshot);
-    let snapshot = node.folder.files.iter_mut().find(|(file, _)| matches!(file, FileName::Snapshot(_)));
+    let snapshot =
+        node.folder.files.iter_mut().find(|(file, _)| matches!(file, FileName::Snapshot(_)));
     snapshot.expect("a snapshot").1[30] ^= 4;
     node.refuses = |op| matches!(op, DiskOp::Create { .. }).then_some(DiskError::Full);
     node.advance(Duration::from_secs(10));

@@ -1,4 +1,5 @@
-//! The counters of disk errors, on which an alert rests: each real error counts, and nothing else does.
+//! The counters of disk errors, on which an alert rests: each real error counts, and nothing else
+//! does.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -29,7 +30,8 @@ fn failures(node: &Node) -> (u64, u64) {
 }
 
 fn corrupted_files(node: &Node) -> Vec<FileName> {
-    let file = |event: &Event| if let Event::Rotten(damage) = event { Some(damage.file) } else { None };
+    let file =
+        |event: &Event| if let Event::Rotten(damage) = event { Some(damage.file) } else { None };
     node.events.iter().filter_map(file).collect()
 }
 
@@ -58,7 +60,8 @@ fn a_file_that_a_snapshot_removes_during_the_scrub_is_no_error() {
 #[test]
 fn a_needed_file_that_cannot_be_read_is_an_error() {
     let mut node = node_with_all_kinds_of_files();
-    let snapshot = node.folder.files.keys().copied().find(|file| matches!(file, FileName::Snapshot(_)));
+    let snapshot =
+        node.folder.files.keys().copied().find(|file| matches!(file, FileName::Snapshot(_)));
     let snapshot = snapshot.expect("a snapshot");
     node.folder.files.remove(&snapshot);
     node.advance(PASS);
@@ -66,7 +69,8 @@ fn a_needed_file_that_cannot_be_read_is_an_error() {
 
     let mut node = node_with_all_kinds_of_files();
     node.refuses = |op| {
-        matches!(op, DiskOp::Read { file: FileName::Segment(_), .. }).then(|| DiskError::Failed("EIO".into()))
+        matches!(op, DiskOp::Read { file: FileName::Segment(_), .. })
+            .then(|| DiskError::Failed("EIO".into()))
     };
     node.advance(PASS);
     assert!(failures(&node).1 > 0 && matches!(corrupted_files(&node)[0], FileName::Segment(_)));
@@ -76,11 +80,14 @@ fn a_needed_file_that_cannot_be_read_is_an_error() {
 #[test]
 fn a_snapshot_that_meets_a_full_disk_is_one_error() {
     let mut node = node_with_all_kinds_of_files();
-    node.refuses =
-        |op| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full);
+    node.refuses = |op| {
+        matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full)
+    };
     node.ops.clear();
     node.ask(Request::Snapshot);
-    assert!(node.ops.iter().any(|op| matches!(op, DiskOp::Write { file: FileName::Snapshot(_), .. })));
+    assert!(
+        node.ops.iter().any(|op| matches!(op, DiskOp::Write { file: FileName::Snapshot(_), .. }))
+    );
     assert_eq!(failures(&node), (1, 0));
 }
 

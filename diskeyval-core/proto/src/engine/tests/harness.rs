@@ -1,4 +1,5 @@
-//! A node with a directory in memory, for tests. It can be restarted, and can crash at any disk operation.
+//! A node with a directory in memory, for tests. It can be restarted, and can crash at any disk
+//! operation.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -110,7 +111,9 @@ impl Node {
     /// Runs turns until nothing more is due now.
     pub(crate) fn settle(&mut self) {
         self.turn();
-        while !self.inputs.is_empty() || self.engine.deadline().is_some_and(|due| due.at <= self.now) {
+        while !self.inputs.is_empty()
+            || self.engine.deadline().is_some_and(|due| due.at <= self.now)
+        {
             self.turn();
         }
     }

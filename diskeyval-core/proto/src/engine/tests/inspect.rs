@@ -25,16 +25,20 @@ fn the_status_shows_the_address_in_the_log() {
     assert_eq!((members[1].node_id.as_str(), members[1].address.as_str()), ("n2", "there:2"));
 }
 
-/// A snapshot may admit a node that has applied neither its removal nor the entry that added it again.
+/// A snapshot may admit a node that has applied neither its removal nor the entry that added it
+/// again.
 #[test]
 fn a_removed_node_reports_that_it_is_admitted_again() {
-    let settings = Config::new("n1").expect("a good name").persist("its disk").bootstrap().validate();
+    let settings =
+        Config::new("n1").expect("a good name").persist("its disk").bootstrap().validate();
     let mut node = Node::start(settings.expect("a good configuration"), Folder::default(), 1);
     assert_eq!(node.events.iter().filter(|event| **event == Event::Admitted).count(), 1);
     node.engine.admission.removed_by = Some(Index(1));
     let address = Address::new("n1", 1).expect("a good address");
     let node_id = node.engine.own.id.clone();
-    node.ask(Request::ChangeMembers { change: MemberChange::UpdateAddress { node: node_id, address } });
+    node.ask(Request::ChangeMembers {
+        change: MemberChange::UpdateAddress { node: node_id, address },
+    });
     assert_eq!(node.events.iter().filter(|event| **event == Event::Admitted).count(), 2);
     assert_eq!(node.engine.admission.removed_by, None);
 }
@@ -50,7 +54,8 @@ fn a_stopped_leader_tells_its_followers_nothing() {
             config.join = true;
         }
         let mut node = testkit::Node::new(NodeId::new(name).expect("a good name"));
-        node.engine = Some(Engine::open(config.validate().expect("it is good"), Seed::from_u64(seed)));
+        node.engine =
+            Some(Engine::open(config.validate().expect("it is good"), Seed::from_u64(seed)));
         world.nodes.push(node);
     }
     let run = |world: &mut World| {

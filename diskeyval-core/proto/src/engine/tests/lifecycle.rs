@@ -11,15 +11,19 @@ use crate::engine::Engine;
 use crate::io::{Answer, Effect, Input, Read, Request};
 use crate::prng::Seed;
 use crate::turn::Turn;
-use crate::types::{Batch, Command, Error, Instant, KeyRange, MemberChange, Op, Position, Refusal, Ticket};
+use crate::types::{
+    Batch, Command, Error, Instant, KeyRange, MemberChange, Op, Position, Refusal, Ticket,
+};
 
 fn node() -> Engine {
-    let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
+    let settings =
+        Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");
     Engine::open(settings, Seed::from_u64(1))
 }
 
 fn client() -> ClientEngine {
-    let config = ClientConfig::new("web").and_then(|config| config.node("n1", 1)).expect("good names");
+    let config =
+        ClientConfig::new("web").and_then(|config| config.node("n1", 1)).expect("good names");
     ClientEngine::open(config.validate().expect("a good configuration"), Seed::from_u64(1))
 }
 
@@ -98,8 +102,9 @@ fn nodes_and_clients_that_stop_refuse_alike() {
         ]
     };
     let (mut node, mut client) = (node(), client());
-    let is_refused =
-        |answer: &Answer| matches!(answer, Answer::LeaseEnded(Err(Error::Refused(Refusal::Stopped))));
+    let is_refused = |answer: &Answer| {
+        matches!(answer, Answer::LeaseEnded(Err(Error::Refused(Refusal::Stopped))))
+    };
     // The first turn stops the engine, and the second one finds it stopped.
     for requests in [stop_and(requests()), requests().into()] {
         let of_node = answers(node.turn(Instant::ZERO), requests.clone());

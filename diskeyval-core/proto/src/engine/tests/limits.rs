@@ -54,7 +54,11 @@ fn quota(node: &Node) -> usize {
 }
 
 fn measure(node: &mut Node, resident_bytes: usize, available_bytes: usize) {
-    node.inputs.push(Input::Memory(MemoryUsage { resident_bytes, cgroup_bytes: None, available_bytes }));
+    node.inputs.push(Input::Memory(MemoryUsage {
+        resident_bytes,
+        cgroup_bytes: None,
+        available_bytes,
+    }));
     node.advance(Duration::from_millis(250));
 }
 
@@ -70,8 +74,9 @@ fn reserves_are_bounded_and_a_restart_keeps_the_quota() {
 
     node.ask(Request::Lease { handle: 1, ttl: HOUR });
     let Some(Answer::Leased(Ok(lease))) = node.answers.pop() else { panic!("no lease") };
-    let lock =
-        |number: usize| Op::set(format!("lock/4000/{number:04000}/{:016x}", lease.0), "n1").expires(lease);
+    let lock = |number: usize| {
+        Op::set(format!("lock/4000/{number:04000}/{:016x}", lease.0), "n1").expires(lease)
+    };
     let locks = (0..1000).take_while(|number| takes(&mut node, lock(*number))).count();
     assert!(locks > 50 && node.engine.status().state_bytes <= QUOTA / 4 * 5, "{locks} locks");
     assert!(!takes(&mut node, Op::set(key(5000), "").expires(lease)));
@@ -79,7 +84,12 @@ fn reserves_are_bounded_and_a_restart_keeps_the_quota() {
     assert!(takes(&mut node, [Op::delete(key(500)), Op::set(key(5000), "")]));
     assert!(!takes(
         &mut node,
-        [Op::delete(key(501)), Op::delete(key(501)), Op::set(key(5001), ""), Op::set(key(5002), "")]
+        [
+            Op::delete(key(501)),
+            Op::delete(key(501)),
+            Op::set(key(5001), ""),
+            Op::set(key(5002), "")
+        ]
     ));
     let never_deletes = [Op::delete(key(501)).only_if(Expect::Absent), Op::set(key(5001), "")];
     assert!(!takes(&mut node, Batch::from(never_deletes).independent()));
@@ -166,13 +176,22 @@ fn the_name_of_a_lock_is_measured_before_it_is_copied_into_a_batch() {
     let mut node = start(64 * MIB, Folder::default());
     let mut refusal = |len| {
         let queue = vec![b'q'; len].into();
-        let entry = LockEntry { handle: len as u64, ttl: HOUR, queue, name: "n".into(), only_if_free: false };
+        let entry = LockEntry {
+            handle: len as u64,
+            ttl: HOUR,
+            queue,
+            name: "n".into(),
+            only_if_free: false,
+        };
         node.ask(Request::Lock(entry.into()));
         let Some(Answer::Batched(result)) = node.answers.pop() else { panic!("it is answered") };
         result.err()
     };
     assert_eq!(refusal(4080), None);
     for len in [4081, 3 * MIB] {
-        assert_eq!(refusal(len), Some(Refusal::TooLarge { what: "key", size: len + 16, limit: 4096 }.into()));
+        assert_eq!(
+            refusal(len),
+            Some(Refusal::TooLarge { what: "key", size: len + 16, limit: 4096 }.into())
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! A durable node releases from memory the entries that all members hold, and promises no less for that.
+//! A durable node releases from memory the entries that all members hold, and promises no less for
+//! that.
 
 use alloc::format;
 use alloc::string::ToString;
@@ -135,7 +136,8 @@ fn corrupted_after_a_release() -> Node {
         node.set(&key.to_string(), 1000).expect("a write");
     }
     assert!(!node.engine.raft.can_rewrite_log());
-    let segment = node.folder.files.iter_mut().find(|(file, _)| matches!(file, FileName::Segment(_)));
+    let segment =
+        node.folder.files.iter_mut().find(|(file, _)| matches!(file, FileName::Segment(_)));
     segment.expect("a segment").1[30] ^= 4;
     node
 }
@@ -182,7 +184,8 @@ fn a_repair_waits_for_its_snapshot_and_releases_nothing_meanwhile() {
 fn released_entries_count_against_the_limit_of_the_log() {
     let mut config = Config::new("n1").expect("a name").persist("its disk").bootstrap();
     config.limits.log_bytes = 200_000;
-    let mut node = Node::start(config.validate().expect("valid").with_small_segments(), Folder::default(), 1);
+    let mut node =
+        Node::start(config.validate().expect("valid").with_small_segments(), Folder::default(), 1);
     node.refuses = no_room_for_snapshots;
     for _ in 0..19 {
         node.set("k", 10_000).expect("a write");

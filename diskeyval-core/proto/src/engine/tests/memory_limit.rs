@@ -14,7 +14,8 @@ const MIB: usize = 1 << 20;
 /// Starts a durable node in a process with this many MiB, as an adapter does.
 fn start(given: &Limits, mebibytes: usize, folder: Folder) -> Node {
     let mut config = Config::new("n1").expect("a name").persist("its disk").bootstrap();
-    config.limits = Limits { memory_bytes: given.memory_bytes.or(Some(mebibytes * MIB)), ..given.clone() };
+    config.limits =
+        Limits { memory_bytes: given.memory_bytes.or(Some(mebibytes * MIB)), ..given.clone() };
     let mut settings = config.validate().expect("valid");
     settings.follow_memory_limit(given);
     let mut node = Node::start(settings, folder, 1);
@@ -30,7 +31,8 @@ fn set_limit(node: &mut Node, mebibytes: usize) {
 
 /// Reports a measurement with enough free memory.
 fn measure(node: &mut Node) {
-    node.inputs.push(Input::Memory(MemoryUsage { available_bytes: 1024 * MIB, ..MemoryUsage::default() }));
+    node.inputs
+        .push(Input::Memory(MemoryUsage { available_bytes: 1024 * MIB, ..MemoryUsage::default() }));
     node.settle();
 }
 
@@ -80,13 +82,17 @@ fn a_log_above_its_lowered_limit_takes_writes_until_a_snapshot_has_shortened_it(
     for _ in 0..12 {
         fill(&mut node, 1);
     }
-    node.refuses =
-        |op| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full);
+    node.refuses = |op| {
+        matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full)
+    };
     set_limit(&mut node, 80);
     measure(&mut node);
     node.set("k0", 10).expect("the snapshot takes its time");
     let status = node.engine.status();
-    assert!(status.log_bytes > 10 * MIB && status.log_limit < status.log_bytes + 6 * MIB, "{status:?}");
+    assert!(
+        status.log_bytes > 10 * MIB && status.log_limit < status.log_bytes + 6 * MIB,
+        "{status:?}"
+    );
 
     node.refuses = nothing;
     node.advance(Duration::from_secs(2));
@@ -116,7 +122,8 @@ fn options_of_the_user_stay_and_are_a_trouble_only_while_they_do_not_fit() {
 
 #[test]
 fn large_values_are_a_trouble_only_in_too_little_memory() {
-    let mut node = start(&Limits { max_value: 8 * MIB, ..Limits::default() }, 512, Folder::default());
+    let mut node =
+        start(&Limits { max_value: 8 * MIB, ..Limits::default() }, 512, Folder::default());
     for (mebibytes, is_trouble) in [(256, false), (150, true), (512, false)] {
         set_limit(&mut node, mebibytes);
         let trouble = node.engine.status().trouble.unwrap_or_default();

@@ -16,8 +16,8 @@ use crate::io::{Effect, Event, Input, Origin};
 use crate::store::Record;
 use crate::store::folder::Folder;
 use crate::types::{
-    ClusterId, Command, Configuration, ConnId, Entry, EntryId, Genesis, Incarnation, Index, Membership,
-    NodeId, Payload, Seat, StorageKind, Term, VoterSet, Write,
+    ClusterId, Command, Configuration, ConnId, Entry, EntryId, Genesis, Incarnation, Index,
+    Membership, NodeId, Payload, Seat, StorageKind, Term, VoterSet, Write,
 };
 
 fn id(name: &str) -> NodeId {
@@ -29,7 +29,12 @@ fn settings(name: &str, peers: &[&str]) -> Settings {
     for peer in peers {
         config = config.peer(peer, peer, 1).expect("a good name");
     }
-    config.persist("its disk").bootstrap().validate().expect("a good configuration").with_small_segments()
+    config
+        .persist("its disk")
+        .bootstrap()
+        .validate()
+        .expect("a good configuration")
+        .with_small_segments()
 }
 
 /// Starts a node. An error is the reason why it is damaged or halts.
@@ -170,10 +175,17 @@ fn a_restarted_node_keeps_its_identity_and_its_log() {
     let mut second = open_on(settings("a", &[]), first.folder).expect("what it has kept");
     let engine = &second.engine;
     // A single-node cluster starts an election at once.
-    assert_eq!((engine.vitals().last, engine.vitals().term), (before.last, Term(before.term.0 + 1)));
+    assert_eq!(
+        (engine.vitals().last, engine.vitals().term),
+        (before.last, Term(before.term.0 + 1))
+    );
     assert_eq!(engine.status().incarnation, status.incarnation);
     assert_eq!(engine.status().cluster_id, status.cluster_id);
-    assert_eq!((engine.vitals().commit, engine.is_member()), (Index(0), false), "nobody has told it yet");
+    assert_eq!(
+        (engine.vitals().commit, engine.is_member()),
+        (Index(0), false),
+        "nobody has told it yet"
+    );
     second.advance(Duration::from_millis(100));
     assert_eq!((second.engine.is_leader(), second.engine.status().keys), (true, 3));
 }

@@ -1,5 +1,5 @@
-//! A node that recovers alone. Whenever it crashes, the next start finds either the previous or the new
-//! cluster.
+//! A node that recovers alone. Whenever it crashes, the next start finds either the previous or the
+//! new cluster.
 
 use alloc::string::ToString;
 use core::time::Duration;
@@ -10,8 +10,8 @@ use crate::io::{Answer, Request};
 use crate::raft::{Append, LeaderMessage, Received};
 use crate::store::folder::Folder;
 use crate::types::{
-    ClusterId, Entry, EntryId, FileName, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat,
-    StorageKind, Term,
+    ClusterId, Entry, EntryId, FileName, Genesis, Incarnation, Index, Membership, NodeId, Payload,
+    Seat, StorageKind, Term,
 };
 
 fn id(name: &str) -> NodeId {
@@ -19,7 +19,8 @@ fn id(name: &str) -> NodeId {
 }
 
 fn settings() -> Settings {
-    let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
+    let config =
+        Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
     let config = config.expect("good names").persist("its disk").bootstrap();
     config.validate().expect("a good configuration").with_small_segments()
 }
@@ -34,14 +35,19 @@ fn start(folder: Folder, run: u64) -> Node {
 fn follow(node: &mut Node) {
     let own = node.engine.status().incarnation;
     let seat = |name, bound| Seat { id: id(name), bound: Some(bound), address: None };
-    let seats = alloc::vec![seat("n1", own), seat("n2", Incarnation(2)), seat("n3", Incarnation(3))];
-    let genesis =
-        Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members: Membership::of(seats) };
+    let seats =
+        alloc::vec![seat("n1", own), seat("n2", Incarnation(2)), seat("n3", Incarnation(3))];
+    let genesis = Genesis {
+        cluster: ClusterId(7),
+        storage: StorageKind::Disk,
+        members: Membership::of(seats),
+    };
     node.engine.raft.link_up(&id("n2"), Incarnation(2));
     // Each append becomes one flush.
-    for (prev, payloads) in
-        [(0, alloc::vec![Payload::Genesis(genesis), Payload::Noop]), (2, alloc::vec![Payload::Noop])]
-    {
+    for (prev, payloads) in [
+        (0, alloc::vec![Payload::Genesis(genesis), Payload::Noop]),
+        (2, alloc::vec![Payload::Noop]),
+    ] {
         let entries = payloads.into_iter().map(|payload| Entry::new(Term(1), payload)).collect();
         let append = Append {
             term: Term(1),
@@ -107,7 +113,8 @@ fn a_crash_during_recovery_leaves_the_same_damage_or_the_new_cluster() {
     let mut folder = prepared.folder;
     let log = folder.files.get_mut(&FileName::Segment(1)).expect("a log");
     // The last block is a seal.
-    let last = log.chunks(4096).rposition(|block| block.iter().any(|byte| *byte != 0)).expect("written");
+    let last =
+        log.chunks(4096).rposition(|block| block.iter().any(|byte| *byte != 0)).expect("written");
     log[(last - 1) * 4096 + 85] ^= 1;
     let (mut damaged, mut next) = (0, 0);
     for left in 0.. {

@@ -23,8 +23,8 @@ use crate::io::{Answer, DiskError, DiskOp, Effect, Event, Input, Read, Request, 
 use crate::prng::Seed;
 use crate::testkit::{Directory, Node, World, id};
 use crate::types::{
-    Address, Batch, Command, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position, Refusal,
-    Standing, Status, Ticket,
+    Address, Batch, Command, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position,
+    Refusal, Standing, Status, Ticket,
 };
 
 const STEP: Duration = Duration::from_millis(2);
@@ -49,7 +49,8 @@ struct Fleet {
     needs_init: bool,
     /// The disks do not outlive their replicas.
     is_temporary: bool,
-    /// The memory of each process, from which its quota follows. With `None`, the quota is [`QUOTA`].
+    /// The memory of each process, from which its quota follows. With `None`, the quota is
+    /// [`QUOTA`].
     memory_bytes: Option<usize>,
     disks: Vec<Directory>,
     /// The node whose disk hangs, and the operations that wait there.
@@ -76,7 +77,10 @@ impl Fleet {
             }
             fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
         }
-        assert!((10..10 + observers).all(|node| fleet.engine(node).status().standing == Standing::Observer));
+        assert!(
+            (10..10 + observers)
+                .all(|node| fleet.engine(node).status().standing == Standing::Observer)
+        );
         fleet
     }
 
@@ -130,7 +134,11 @@ impl Fleet {
             .collect();
         for node in self.running() {
             self.world.ask(node, Request::OwnAddress(Some(address(format!("h{node}")))), BUDGET);
-            self.world.ask(node, Request::Discovered { addresses: addresses.clone(), trouble: None }, BUDGET);
+            self.world.ask(
+                node,
+                Request::Discovered { addresses: addresses.clone(), trouble: None },
+                BUDGET,
+            );
         }
     }
 
@@ -174,9 +182,9 @@ impl Fleet {
                 self.dials += 1;
                 match address.host()[1..].parse() {
                     Ok(to) => self.world.dial(node, dial, to),
-                    Err(_) => {
-                        self.world.nodes[node].inbox.push(Input::DialFailed { dial, why: DialError::Refused })
-                    }
+                    Err(_) => self.world.nodes[node]
+                        .inbox
+                        .push(Input::DialFailed { dial, why: DialError::Refused }),
                 }
             }
             Effect::Close { conn, .. } => {
@@ -187,12 +195,17 @@ impl Fleet {
                 self.largest_send = self.largest_send.max(bytes.len());
                 self.world.send(conn, bytes);
             }
-            Effect::Disk { op, what } => match self.hung.as_mut().filter(|(hung, _)| *hung == node) {
+            Effect::Disk { op, what } => match self.hung.as_mut().filter(|(hung, _)| *hung == node)
+            {
                 Some((_, waiting)) => waiting.push((op, what)),
                 None => {
-                    let is_refused = self.full == Some(node) && matches!(what, DiskOp::Create { .. });
-                    let result =
-                        if is_refused { Err(DiskError::Full) } else { self.disks[node].perform(&what) };
+                    let is_refused =
+                        self.full == Some(node) && matches!(what, DiskOp::Create { .. });
+                    let result = if is_refused {
+                        Err(DiskError::Full)
+                    } else {
+                        self.disks[node].perform(&what)
+                    };
                     self.world.nodes[node].inbox.push(Input::Disk { op, result });
                 }
             },
@@ -255,15 +268,22 @@ impl Fleet {
     }
 
     fn member_of(&self, observer: usize) -> usize {
-        let member = self.engine(observer).observer.uplink().and_then(Uplink::node).expect("it is connected");
+        let member = self
+            .engine(observer)
+            .observer
+            .uplink()
+            .and_then(Uplink::node)
+            .expect("it is connected");
         member.as_str()[1..].parse().expect("a number")
     }
 
     /// Sets `keys` keys to values of 30 kB.
     fn fill(&mut self, keys: usize) {
         for key in 0..keys {
-            let written =
-                self.ask(0, Request::Write(Command::set(format!("large/{key}"), alloc::vec![7; 30_000])));
+            let written = self.ask(
+                0,
+                Request::Write(Command::set(format!("large/{key}"), alloc::vec![7; 30_000])),
+            );
             assert!(matches!(written, Answer::Written(Ok(_))), "{written:?}");
         }
     }
@@ -317,7 +337,8 @@ fn an_observer_of_the_release_before_is_told_why_once_the_cluster_appends() {
     assert!(matches!(&appended, Answer::Batched(Ok(result)) if result.applied), "{appended:?}");
     fleet.pass(Duration::from_secs(3));
     assert_eq!(fleet.changes(11).last(), Some(&before));
-    let Answer::Read(Err(error)) = fleet.ask(11, Request::Get { key: "k".into(), read: Read::Linearizable })
+    let Answer::Read(Err(error)) =
+        fleet.ask(11, Request::Get { key: "k".into(), read: Read::Linearizable })
     else {
         panic!("no member may serve it")
     };
@@ -330,13 +351,17 @@ fn a_snapshot_has_the_sessions_of_observers() {
     fleet.set(10, "v");
     fleet.start();
     assert_eq!(fleet.get(11, "k", Read::Linearizable), Some("v".into()));
-    assert_eq!(fleet.engine(11).status().state_hash, fleet.engine(fleet.member_of(11)).status().state_hash);
+    assert_eq!(
+        fleet.engine(11).status().state_hash,
+        fleet.engine(fleet.member_of(11)).status().state_hash
+    );
 }
 
 #[test]
 fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     let mut fleet = Fleet::with_observers(1);
-    let Answer::Leased(Ok(lease)) = fleet.ask(10, Request::Lease { handle: 1, ttl: Duration::from_secs(2) })
+    let Answer::Leased(Ok(lease)) =
+        fleet.ask(10, Request::Lease { handle: 1, ttl: Duration::from_secs(2) })
     else {
         panic!("a lease is granted")
     };
@@ -352,7 +377,10 @@ fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     }
     fleet.pass(Duration::from_secs(5));
     revisions.push(fleet.set(10, "v"));
-    assert_eq!((fleet.changes(10), fleet.engine(10).status().standing), (revisions, Standing::Learner));
+    assert_eq!(
+        (fleet.changes(10), fleet.engine(10).status().standing),
+        (revisions, Standing::Learner)
+    );
     assert_eq!(fleet.get(0, "held", Read::Linearizable), Some("v".into()));
     fleet.ask(0, Request::Write(Command::set("w", "v")));
     let seen = fleet.answer(watch);
@@ -384,14 +412,17 @@ fn a_write_that_is_on_its_way_at_the_admission_is_applied_once() {
 fn observers_inherit_the_cluster_when_all_members_end() {
     let mut fleet = Fleet::with_observers(3);
     fleet.set(10, "v");
-    let stops: Vec<Ticket> = (0..10).map(|node| fleet.world.ask(node, Request::Stop, BUDGET)).collect();
+    let stops: Vec<Ticket> =
+        (0..10).map(|node| fleet.world.ask(node, Request::Stop, BUDGET)).collect();
     while !stops.iter().all(|stop| fleet.answers.contains_key(stop)) {
         fleet.set(11, "w");
     }
     for node in 0..10 {
         fleet.kill(node);
     }
-    fleet.until(|fleet| (10..13).all(|node| fleet.engine(node).status().standing == Standing::Member));
+    fleet.until(|fleet| {
+        (10..13).all(|node| fleet.engine(node).status().standing == Standing::Member)
+    });
     assert_eq!(fleet.get(12, "k", Read::Linearizable), Some("w".into()));
 }
 
@@ -451,7 +482,11 @@ fn a_frozen_member_costs_no_write_and_a_short_pause_moves_nobody() {
     let member = fleet.member_of(observer);
     for (pause, moves) in [(500, false), (1500, true)] {
         fleet.frozen = Some(member);
-        let write = fleet.world.ask(observer, Request::Write(Command::set("k", "v")), Duration::from_secs(1));
+        let write = fleet.world.ask(
+            observer,
+            Request::Write(Command::set("k", "v")),
+            Duration::from_secs(1),
+        );
         fleet.pass(Duration::from_millis(pause));
         fleet.frozen = None;
         assert!(matches!(fleet.answer(write), Answer::Written(Ok(_))));
@@ -483,12 +518,14 @@ fn a_failover_moves_nobody() {
 #[test]
 fn a_lease_and_a_pending_write_outlive_the_place_of_their_process() {
     let mut fleet = Fleet::with_observers(1);
-    let Answer::Leased(Ok(lease)) = fleet.ask(9, Request::Lease { handle: 1, ttl: Duration::from_secs(20) })
+    let Answer::Leased(Ok(lease)) =
+        fleet.ask(9, Request::Lease { handle: 1, ttl: Duration::from_secs(20) })
     else {
         panic!("a lease is granted")
     };
     fleet.ask(9, Request::Batch(Op::set("held", "v").expires(Expiry::Lease(lease)).into()));
-    let add = fleet.world.ask(9, Request::Batch(Op::add("count", 1).into()), Duration::from_secs(30));
+    let add =
+        fleet.world.ask(9, Request::Batch(Op::add("count", 1).into()), Duration::from_secs(30));
     fleet.step();
     fleet.frozen = Some(9);
     fleet.until_it_is(10, &Standing::Learner);

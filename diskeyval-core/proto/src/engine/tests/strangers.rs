@@ -1,5 +1,5 @@
-//! What a node that is no member can achieve with its certificate. It claims to know newer members, becomes
-//! a provisional peer, and sends false messages.
+//! What a node that is no member can achieve with its certificate. It claims to know newer members,
+//! becomes a provisional peer, and sends false messages.
 
 use alloc::string::ToString;
 use core::time::Duration;
@@ -45,7 +45,13 @@ fn connect(node: &mut Node, conn: u64, who: &str) {
 }
 
 /// Sends a hello as a node of the same cluster, followed by these messages.
-fn send_after_hello(node: &mut Node, cluster: Option<ClusterId>, conn: u64, who: &str, frames: &[Bytes]) {
+fn send_after_hello(
+    node: &mut Node,
+    cluster: Option<ClusterId>,
+    conn: u64,
+    who: &str,
+    frames: &[Bytes],
+) {
     let hello = forge::hello(&Mask {
         node: NodeId::new(who).expect("a good name"),
         cluster_name: "diskeyval".into(),
@@ -107,7 +113,11 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
     for (conn, lie) in (1..).zip(&lies) {
         connect(&mut node, conn, "stranger");
         send_after_hello(&mut node, cluster, conn, "stranger", core::slice::from_ref(lie));
-        assert_eq!((node.halted.clone(), node.engine.status().role), (None, RaftRole::Leader), "{lie:x?}");
+        assert_eq!(
+            (node.halted.clone(), node.engine.status().role),
+            (None, RaftRole::Leader),
+            "{lie:x?}"
+        );
     }
     assert!(!node.events.contains(&Event::Removed));
     assert!(node.engine.status().term < term);
@@ -138,7 +148,8 @@ fn a_damaged_node_accepts_a_reset_permission_of_a_provisional_peer_only_without_
     let mut node = Node::start(settings(&["n2", "n3"]), folder, 2);
     assert!(node.is_damaged());
     let permission = raft_frame(Outgoing::LeaderMessage(LeaderMessage::Offer { term: Term(9) }, 0));
-    let has_begun = |node: &Node| node.events.iter().any(|event| matches!(event, Event::BegunAnew { .. }));
+    let has_begun =
+        |node: &Node| node.events.iter().any(|event| matches!(event, Event::BegunAnew { .. }));
     // The known members may still link.
     connect(&mut node, 1, "stranger");
     send_after_hello(&mut node, cluster, 1, "stranger", core::slice::from_ref(&permission));

@@ -20,7 +20,8 @@ use crate::snapshot::freeze;
 use crate::types::{Asker, Error, Instant, Refusal};
 
 /// Why an observer refuses leadership transfers and membership changes.
-const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
+const FOR_MEMBERS: &str =
+    "this replica is an observer, and only members can do this: `status` names them";
 
 impl Engine {
     /// Gives a client access, for the simulator. A real node has its rules from the start.
@@ -44,7 +45,8 @@ impl Engine {
             .collect()
     }
 
-    /// Passes a request to the part that carries it out, or refuses it. `budget` is the time until it expires.
+    /// Passes a request to the part that carries it out, or refuses it. `budget` is the time until
+    /// it expires.
     pub(in crate::engine) fn ask(&mut self, asker: Asker, request: Request, budget: Duration) {
         if let Err(why) = self.check_request(&request, matches!(asker, Asker::Client(_))) {
             return self.requests.refuse(asker, &request, why);
@@ -59,7 +61,12 @@ impl Engine {
                 if let Asker::Program(ticket) = asker {
                     self.lock_queues.insert(ticket, entry.queue.clone());
                 }
-                self.requests.lock(asker, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
+                self.requests.lock(
+                    asker,
+                    *entry,
+                    self.observer.uplink().map(Uplink::session_ttl),
+                    deadline,
+                )
             }
             Request::Unlock(handle, key, revision) => {
                 self.requests.end_lease(asker, handle, Some((key, revision)), deadline);
@@ -89,7 +96,9 @@ impl Engine {
                 let watch = PendingWatch { range, after, deadline };
                 self.state.watch(asker, watch, self.settings.limits.max_reads, &mut self.requests);
             }
-            Request::Journal(scope) => self.state.read_journal(asker, scope, deadline, &mut self.requests),
+            Request::Journal(scope) => {
+                self.state.read_journal(asker, scope, deadline, &mut self.requests)
+            }
             Request::Status => {
                 let mut status = Box::new(self.status());
                 if let Asker::Program(_) = asker {
@@ -106,10 +115,20 @@ impl Engine {
                 }
             }
             Request::TransferLeadership { to } => {
-                self.admin.ask(asker, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
+                self.admin.ask(
+                    asker,
+                    AdminAction::TransferLeadership(to),
+                    deadline,
+                    &mut self.requests,
+                );
             }
             Request::ChangeMembers { change } => {
-                self.admin.ask(asker, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
+                self.admin.ask(
+                    asker,
+                    AdminAction::ChangeMembers(change),
+                    deadline,
+                    &mut self.requests,
+                );
             }
             Request::Recover => self.recover(asker, deadline),
             Request::RenewLinks => {
@@ -130,7 +149,9 @@ impl Engine {
                 }
                 self.requests.answer(asker, Answer::Discovered);
             }
-            Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), asker, handles),
+            Request::SpareLeases(handles) => {
+                self.autopilot.prepare_end(parts!(self), asker, handles)
+            }
             Request::Stop => self.on_stop_request(asker, Departure::End),
             Request::Leave => self.on_stop_request(asker, Departure::Leave),
         }
@@ -144,7 +165,8 @@ impl Engine {
     ) -> Result<(), Error> {
         let needs = request.needs();
         match &self.phase {
-            // The remote clients and observers of a member stay until it stops: all other members may be ending, too.
+            // The remote clients and observers of a member stay until it stops: all other members
+            // may be ending, too.
             Phase::HandingOver(_)
                 if matches!(needs, Needs::Cluster)
                     && !is_of_client
@@ -163,7 +185,9 @@ impl Engine {
             Phase::Damaged(damage, _) => return Err(Refusal::Damaged(damage.clone()).into()),
         }
         match request {
-            Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
+            Request::Get { key, .. } => {
+                Ok(check_part("key", key.len(), self.settings.limits.max_key)?)
+            }
             // Otherwise the name would be copied into a batch first. The key has the lease, too.
             Request::Lock(entry) => {
                 Ok(check_part("key", entry.queue.len() + 16, self.settings.limits.max_key)?)
@@ -178,13 +202,19 @@ impl Engine {
         }
     }
 
-    /// Answers a local read at once, unless it could miss a key. Any other read waits for a read index.
+    /// Answers a local read at once, unless it could miss a key. Any other read waits for a read
+    /// index.
     fn read(&mut self, asker: Asker, wanted: Wanted, read: Read, deadline: Instant) {
         match read {
             Read::AtLeast(revision) => {
                 let is_applied = revision <= self.state.kv.applied().0;
                 mutate!(is_applied, AtLeastIsLocal => true);
-                self.read(asker, wanted, if is_applied { Read::Local } else { Read::Linearizable }, deadline);
+                self.read(
+                    asker,
+                    wanted,
+                    if is_applied { Read::Local } else { Read::Linearizable },
+                    deadline,
+                );
             }
             Read::Local if self.could_miss_key(&wanted) => {
                 let needing_cluster = Request::ViewWith { read: Read::Linearizable };
@@ -217,7 +247,9 @@ impl Engine {
     fn read_now(&self, wanted: Wanted) -> Answer {
         let state = &self.state;
         match wanted {
-            Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned()))),
+            Wanted::Key(key) => {
+                Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned())))
+            }
             Wanted::Keys(keys, ranges) => {
                 Answer::LookedUp(state.kv.look_up(&keys, &ranges).map_err(Error::from))
             }
@@ -225,7 +257,9 @@ impl Engine {
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_bounded(&scan)))),
             Wanted::Backup => {
                 let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());
-                Answer::Backup(snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())))
+                Answer::Backup(
+                    snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())),
+                )
             }
         }
     }

@@ -1,4 +1,5 @@
-//! Decides in each turn whether this node serves remote clients and observers. A client that is disconnected looks for another node.
+//! Decides in each turn whether this node serves remote clients and observers. A client that is
+//! disconnected looks for another node.
 //!
 //! | This node | Remote clients |
 //! |---|---|
@@ -7,7 +8,8 @@
 //! | has had none for longer | may stay while they are idle; no new ones are accepted |
 //! | has had none for its patience and [`IDLE_CLIENTS_STAY`] | are all disconnected |
 //!
-//! Contact counts only while the node can serve (`raft/contact.rs`). Observers stay for longer, since an observer that moves may have to copy the state again.
+//! Contact counts only while the node can serve (`raft/contact.rs`). Observers stay for longer,
+//! since an observer that moves may have to copy the state again.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -17,8 +19,8 @@ use crate::engine::own::Phase;
 use crate::mutants::{Mutant, is};
 use crate::types::{CloseReason, ConnId};
 
-/// The election timeouts without contact after which a client that waits had better ask another node. An ordinary election takes
-/// no longer.
+/// The election timeouts without contact after which a client that waits had better ask another
+/// node. An ordinary election takes no longer.
 const CLIENT_TIMEOUTS: u32 = 2;
 
 /// The same for an observer.
@@ -49,7 +51,8 @@ impl Engine {
         }
     }
 
-    /// Drops the scans that were not continued in time, or that keep too much of earlier states in memory.
+    /// Drops the scans that were not continued in time, or that keep too much of earlier states in
+    /// memory.
     #[inline]
     fn expire_scans(&mut self) {
         let max_pinned_bytes =
@@ -57,11 +60,16 @@ impl Engine {
         self.clients.expire(self.now, &self.state.kv, max_pinned_bytes);
     }
 
-    /// Returns why this node serves neither clients nor observers. `None` means that it is a member that takes part in its cluster.
+    /// Returns why this node serves neither clients nor observers. `None` means that it is a member
+    /// that takes part in its cluster.
     #[inline]
     fn refusal_of_clients(&self) -> Option<CloseReason> {
         match &self.phase {
-            Phase::Serving | Phase::HandingOver(_) if self.is_member() && !self.observer.is_active() => None,
+            Phase::Serving | Phase::HandingOver(_)
+                if self.is_member() && !self.observer.is_active() =>
+            {
+                None
+            }
             Phase::Serving if self.waits_for_init() => Some(CloseReason::NoCluster),
             Phase::Opening(_) | Phase::Serving => Some(CloseReason::NotServing),
             Phase::HandingOver(_)
@@ -76,7 +84,8 @@ impl Engine {
     fn admit_observers(&mut self, refusal: Option<CloseReason>, out_of_contact: Duration) {
         let timeout = self.settings.election_timeout;
         let lags = self.peer_facts.is_lagging(&self.own.id, &self.raft);
-        // This call also records the times by which it judges, so it is made even if there is a refusal.
+        // This call also records the times by which it judges, so it is made even if there is a
+        // refusal.
         let is_fit = self.feeds.update_fitness(lags, self.now, timeout);
         if refusal.is_some() || !is_fit {
             self.transport.serve_observers(refusal.or(Some(CloseReason::NotServing)));
@@ -86,7 +95,8 @@ impl Engine {
             if is(Mutant::PatienceKeepsObservers) {
                 return;
             }
-            // This member is still patient with its leader. An observer in the middle of a snapshot would lose its copy.
+            // This member is still patient with its leader. An observer in the middle of a snapshot
+            // would lose its copy.
             let may_move = |conn: &ConnId| {
                 self.transport.clients.is_observer(*conn) && !self.feeds.has_transfer_to(*conn)
             };
@@ -95,13 +105,15 @@ impl Engine {
         }
     }
 
-    /// Applies the table at the top of this file, at a member whose contact with its cluster is late.
+    /// Applies the table at the top of this file, at a member whose contact with its cluster is
+    /// late.
     #[inline(never)]
     fn admit_without_contact(&mut self, out_of_contact: Duration) {
         if out_of_contact < self.settings.election_timeout * CLIENT_TIMEOUTS {
             self.transport.serve_clients(None);
         } else if out_of_contact < self.raft.patience() + IDLE_CLIENTS_STAY {
-            // Idle clients stay through the election, because their handshakes would cost the next leader its time.
+            // Idle clients stay through the election, because their handshakes would cost the next
+            // leader its time.
             let is_client = |conn: &ConnId| !self.transport.clients.is_observer(*conn);
             let mut waiting: Vec<ConnId> = self.clients.waiting().filter(is_client).collect();
             if waiting.len() > 64 && is(Mutant::CrowdStays) {

@@ -1,4 +1,5 @@
-//! Applies committed entries, and passes their results on: to pending requests, to the program, and to the parts that follow the members.
+//! Applies committed entries, and passes their results on: to pending requests, to the program, and
+//! to the parts that follow the members.
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
@@ -15,13 +16,14 @@ pub(in crate::engine) enum Advance {
     None,
     /// Only writes to the store.
     Writes,
-    /// Members, sessions, or the first entry of a leader: steps that were held back may be possible now.
+    /// Members, sessions, or the first entry of a leader: steps that were held back may be possible
+    /// now.
     Other,
 }
 
 impl Engine {
-    /// Prefetches the memory that a leader needs to apply a write that it has just sent. A driver calls this while it waits for the
-    /// followers.
+    /// Prefetches the memory that a leader needs to apply a write that it has just sent. A driver
+    /// calls this while it waits for the followers.
     #[inline]
     pub(crate) fn prepare_apply(&self) {
         let last = self.raft.log().last().index;
@@ -48,12 +50,14 @@ impl Engine {
         {
             // Prefetching a single entry would only look it up twice.
             if prefetched == 0 && index < self.raft.commit() {
-                prefetched =
-                    self.state.kv.prefetch(core::iter::once(&payload).chain(self.raft.next_committed()));
+                prefetched = self
+                    .state
+                    .kv
+                    .prefetch(core::iter::once(&payload).chain(self.raft.next_committed()));
             }
             prefetched = prefetched.saturating_sub(1);
-            // Entries of an earlier run were already reported as events. Entries before the admission of
-            // this node are no changes for the program.
+            // Entries of an earlier run were already reported as events. Entries before the
+            // admission of this node are no changes for the program.
             let is_replayed = index <= self.raft.last_restored();
             let is_silent = is_replayed || !self.serves_its_state();
             self.reported.is_resync_due |= is_replayed || (is_silent && payload.is_write());
@@ -63,7 +67,8 @@ impl Engine {
             {
                 write.floor = write.seq;
             }
-            advance = advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
+            advance =
+                advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
             let establishes_leader = matches!(payload, Payload::Noop);
             mutate!(establishes_leader, PauseOutlivesElection => false);
             if establishes_leader {
@@ -100,7 +105,9 @@ impl Engine {
                     self.requests.decided(session, seq, decision);
                 }
                 Applied::Batch { session, seq, mut decision, updates } => {
-                    if let (Some(operations), Decision::First(result)) = (&operations, &mut decision) {
+                    if let (Some(operations), Decision::First(result)) =
+                        (&operations, &mut decision)
+                    {
                         self.follow_far_updates(session, operations, &updates, result);
                     }
                     for update in updates {
@@ -120,8 +127,12 @@ impl Engine {
         self.set_cluster_and_version();
         if self.state.quota.is_undecided()
             && self.serves_its_state()
-            && let Some(raised) =
-                self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
+            && let Some(raised) = self.state.quota.choose(
+                self.own.incarnation,
+                &self.raft,
+                &self.state.kv,
+                &mut self.transport,
+            )
         {
             self.effects.push_back(Effect::Event(raised));
         }
@@ -129,7 +140,8 @@ impl Engine {
         advance
     }
 
-    /// Records who has won or lost the race for a key, and advises a winner to give way to a far member (`peers/far_updates.rs`).
+    /// Records who has won or lost the race for a key, and advises a winner to give way to a far
+    /// member (`peers/far_updates.rs`).
     #[inline(never)]
     fn follow_far_updates(
         &mut self,
@@ -163,7 +175,9 @@ impl Engine {
 
     #[inline]
     fn report_change(&mut self, update: &Update) {
-        if matches!(self.effects.back(), Some(Effect::Event(Event::Change(_)))) && is(Mutant::EventsMerged) {
+        if matches!(self.effects.back(), Some(Effect::Event(Event::Change(_))))
+            && is(Mutant::EventsMerged)
+        {
             return;
         }
         self.effects.push_back(Effect::Event(Event::Change(Change::from(update))));
@@ -173,12 +187,16 @@ impl Engine {
     /// everything that an earlier run has stored.
     pub(in crate::engine) fn report_resync(&mut self) {
         let applied = self.state.kv.applied();
-        if self.reported.is_resync_due && self.serves_its_state() && applied >= self.raft.last_restored() {
+        if self.reported.is_resync_due
+            && self.serves_its_state()
+            && applied >= self.raft.last_restored()
+        {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }
 
-    /// Passes the id of a bootstrapped cluster to transport and store, and sets the protocol version that the state requires of peers.
+    /// Passes the id of a bootstrapped cluster to transport and store, and sets the protocol
+    /// version that the state requires of peers.
     #[inline(always)]
     pub(in crate::engine) fn set_cluster_and_version(&mut self) {
         if let Some(genesis) = self.raft.log().genesis()
@@ -191,9 +209,11 @@ impl Engine {
         self.transport.require_version(self.state.kv.level().protocol());
     }
 
-    /// Passes the applied membership on to the other parts, and records whether it admits this node.
+    /// Passes the applied membership on to the other parts, and records whether it admits this
+    /// node.
     pub(in crate::engine) fn on_members_applied(&mut self) {
-        // An observer that becomes a member sees no change of term or leader, so it has to begin judging the leader here.
+        // An observer that becomes a member sees no change of term or leader, so it has to begin
+        // judging the leader here.
         self.slow_leaders.on_leader_known(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {

@@ -1,4 +1,5 @@
-//! Passes what the transport delivers on to the parts of the engine: links that come and go, and messages.
+//! Passes what the transport delivers on to the parts of the engine: links that come and go, and
+//! messages.
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
@@ -9,7 +10,8 @@ use crate::types::{Fault, Incarnation, NodeId};
 
 impl Engine {
     /// Handles one event of the transport.
-    // Not inlined: most inputs deliver nothing, and need not set up the large stack frame of this function.
+    // Not inlined: most inputs deliver nothing, and need not set up the large stack frame of this
+    // function.
     #[inline(never)]
     pub(in crate::engine) fn deliver(&mut self, delivery: Delivery) {
         match delivery {
@@ -26,13 +28,15 @@ impl Engine {
                 self.introduce_to_damaged(&peer);
             }
             Delivery::Down { peer, is_broken } => self.on_link_down(&peer, is_broken),
-            // Any node certificate is enough to become a provisional peer, so its claim does not count
-            // while there is a leader: the leader would know.
+            // Any node certificate is enough to become a provisional peer, so its claim does not
+            // count while there is a leader: the leader would know.
             Delivery::Superseded { by_provisional: true }
             | Delivery::Removed { by_provisional: true, .. }
                 if self.raft.has_living_leader() => {}
             // A node that was never admitted cannot have lost its seat.
-            Delivery::Superseded { .. } if self.admission.admitted => self.raft.fail(Fault::Superseded),
+            Delivery::Superseded { .. } if self.admission.admitted => {
+                self.raft.fail(Fault::Superseded)
+            }
             Delivery::Superseded { .. } => {}
             Delivery::Removed { .. } if self.admission.removed_by.is_some() => {}
             Delivery::Removed { by, .. } => {
@@ -45,11 +49,16 @@ impl Engine {
             Delivery::Receiving(from) => self.raft.record_traffic(&from),
             Delivery::Raft(from, message) => {
                 if let Received::DurableMessage(message) = &message {
-                    // With a reference to the durable message, the compiler would copy each whole message.
+                    // With a reference to the durable message, the compiler would copy each whole
+                    // message.
                     self.disk.times.received(&from, &message.clone(), self.now);
                 }
                 if let Err(why) = self.raft.receive(&from, message).and_then(|()| {
-                    if self.raft.has_snapshot_messages() { self.handle_snapshot_messages() } else { Ok(()) }
+                    if self.raft.has_snapshot_messages() {
+                        self.handle_snapshot_messages()
+                    } else {
+                        Ok(())
+                    }
                 }) {
                     self.transport.close_after_bad_message(&from, why);
                 }
@@ -57,7 +66,8 @@ impl Engine {
             Delivery::Service(from, service, payload) => self.serve(&from, service, payload),
             Delivery::Client(conn, message) => {
                 let (clients, mut server) = self.clients();
-                if let Some((asker, request, budget)) = clients.receive(conn, message, &mut server) {
+                if let Some((asker, request, budget)) = clients.receive(conn, message, &mut server)
+                {
                     self.ask(asker, request, budget);
                 }
             }
@@ -85,7 +95,12 @@ impl Engine {
         self.rosters.link_up(peer, &mut self.transport);
         self.inits.link_up(peer, &mut self.transport);
         self.peer_facts.link_up(peer, &self.raft, &mut self.transport);
-        self.state.quota.link_up(peer, self.now, self.settings.election_timeout, &mut self.transport);
+        self.state.quota.link_up(
+            peer,
+            self.now,
+            self.settings.election_timeout,
+            &mut self.transport,
+        );
         self.state.clock.on_link_up();
         self.autopilot.introduce_self(parts!(self), peer);
         self.autopilot.send_handover_notice(parts!(self), peer);

@@ -1,7 +1,9 @@
-//! The calls of `init`, by which an operator permits a new cluster. The rules of `bootstrap.rs` and `fleet/founding.rs` start it.
+//! The calls of `init`, by which an operator permits a new cluster. The rules of `bootstrap.rs` and
+//! `fleet/founding.rs` start it.
 //!
-//! A call first waits until its own node has found all others empty. Only then does that node tell them. So a call that has told
-//! nobody has had no effect, and any cluster that it meets was there without it.
+//! A call first waits until its own node has found all others empty. Only then does that node tell
+//! them. So a call that has told nobody has had no effect, and any cluster that it meets was there
+//! without it.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -25,15 +27,17 @@ use crate::types::{Asker, Doubt, Error, Instant, NodeId, Refusal, Standing, is_s
 /// The most calls that wait at one node.
 const MAX_CALLS: usize = 16;
 
-const JOINS: &str = "this node is set to `join` (--no-founding, --join or DISKEYVAL_JOIN), and so waits for an existing cluster. For a \
-    new one, remove that option from all nodes, and restart them. Only a rollback to 0.1 still needs --no-founding";
+const JOINS: &str = "this node is set to `join` (--no-founding, --join or DISKEYVAL_JOIN), and so \
+                     waits for an existing cluster. For a new one, remove that option from all \
+                     nodes, and restart them. Only a rollback to 0.1 still needs --no-founding";
 
-const EXISTS: &str = "there is a cluster already, and a backup needs nodes without data. If that cluster serves, add the keys with \
-    `diskeyval backup export` and `import`. If its majority is lost for good, use `recover` at a survivor, or stop all replicas, move \
-    their directories away, and repeat this";
+const EXISTS: &str = "there is a cluster already, and a backup needs nodes without data. If that \
+                      cluster serves, add the keys with `diskeyval backup export` and `import`. \
+                      If its majority is lost for good, use `recover` at a survivor, or stop all \
+                      replicas, move their directories away, and repeat this";
 
-const FIXED_MEMBERS: &str = "only replicas with discovery start from a backup in this way. For fixed members, create the directory of \
-    one with `diskeyval restore`";
+const FIXED_MEMBERS: &str = "only replicas with discovery start from a backup in this way. For \
+                             fixed members, create the directory of one with `diskeyval restore`";
 
 /// The calls that are pending at this node, and those that fixed members have reported.
 #[derive(Clone, Debug, Default, Hash)]
@@ -55,8 +59,8 @@ struct Call {
     backup: Option<Box<Backup>>,
     /// It has permitted an empty cluster, which may therefore start even after the call has ended.
     has_permitted: bool,
-    /// It permits nothing any more, since this replica starts a cluster from a backup. That may be lost from sight as the only
-    /// member, and an empty cluster must not take its place.
+    /// It permits nothing any more, since this replica starts a cluster from a backup. That may be
+    /// lost from sight as the only member, and an empty cluster must not take its place.
     yields_to: Option<NodeId>,
 }
 
@@ -80,14 +84,18 @@ impl Inits {
         self.calls.iter().map(|call| call.deadline).min()
     }
 
-    /// Returns `true` if a call is pending at this fixed member, or a linked one permits a bootstrap.
+    /// Returns `true` if a call is pending at this fixed member, or a linked one permits a
+    /// bootstrap.
     pub(super) fn is_asked_anywhere(&self) -> bool {
         !self.calls.is_empty() || self.intent == Intent::Bootstrap || !self.permitted_by.is_empty()
     }
 
     /// Ends the call of a program that no longer waits, as if its time were over.
     pub(in crate::engine) fn withdraw(&mut self, asker: Asker, now: Instant) {
-        self.calls.iter_mut().filter(|call| call.asker == asker).for_each(|call| call.deadline = now);
+        self.calls
+            .iter_mut()
+            .filter(|call| call.asker == asker)
+            .for_each(|call| call.deadline = now);
     }
 
     pub(super) fn link_up(&self, peer: &NodeId, transport: &mut Transport) {
@@ -100,9 +108,18 @@ impl Inits {
         self.permitted_by.retain(|id| id != peer);
     }
 
-    pub(super) fn close(&mut self, refusal: &Refusal, doubt: &Doubt, requests: &mut PendingRequests) {
+    pub(super) fn close(
+        &mut self,
+        refusal: &Refusal,
+        doubt: &Doubt,
+        requests: &mut PendingRequests,
+    ) {
         for call in self.calls.drain(..) {
-            let why = if call.has_permitted { Error::Unknown(doubt.clone()) } else { refusal.clone().into() };
+            let why = if call.has_permitted {
+                Error::Unknown(doubt.clone())
+            } else {
+                refusal.clone().into()
+            };
             call.fail(why, requests);
         }
     }
@@ -112,11 +129,21 @@ impl Engine {
     /// Takes a call of `init`.
     pub(super) fn init(&mut self, asker: Asker, backup: Option<Box<Backup>>, deadline: Instant) {
         let has_backup = backup.is_some();
-        let call = Call { asker, began: self.now, deadline, backup, has_permitted: false, yields_to: None };
+        let call = Call {
+            asker,
+            began: self.now,
+            deadline,
+            backup,
+            has_permitted: false,
+            yields_to: None,
+        };
         if has_backup && self.autopilot.discovery.is_none() {
             call.refuse(FIXED_MEMBERS, &mut self.requests);
         } else if has_backup && self.is_restoring() {
-            call.refuse("this replica is starting the cluster from another backup", &mut self.requests);
+            call.refuse(
+                "this replica is starting the cluster from another backup",
+                &mut self.requests,
+            );
         } else if self.inits.calls.len() == MAX_CALLS {
             call.refuse(
                 format!("{MAX_CALLS} calls of `init` wait here already, and one is enough"),
@@ -130,7 +157,9 @@ impl Engine {
     /// Returns `true` if this node has looked for a cluster in vain, and starts none by itself.
     pub(super) fn waits_for_init(&self) -> bool {
         match self.transport.discovery() {
-            Some(replicas) => replicas.init.is_needed && self.transport.is_blank() && replicas.has_searched(),
+            Some(replicas) => {
+                replicas.init.is_needed && self.transport.is_blank() && replicas.has_searched()
+            }
             None => self.inits.is_need_reported && self.raft.log().genesis().is_none(),
         }
     }
@@ -167,12 +196,14 @@ impl Engine {
         let is_open = !self.phase.is_opening();
         let (exists, now) = (is_open && self.knows_of_cluster(), self.now);
         let forbidden = [(self.settings.joins, JOINS), (self.admission.is_reset, KNEW_A_CLUSTER)];
-        let forbidden = forbidden.into_iter().find_map(|(applies, why)| (is_open && applies).then_some(why));
+        let forbidden =
+            forbidden.into_iter().find_map(|(applies, why)| (is_open && applies).then_some(why));
         // Only its own log shows a call whether the cluster is the empty one that it has permitted.
         let is_restored = is_successor(self.raft.log().last().index.0, 0);
         let has_data = self.raft.is_bootstrapped();
         let has_met_cluster = |call: &Call| if call.has_permitted { has_data } else { exists };
-        let has_ended = |call: &Call| has_met_cluster(call) || forbidden.is_some() || call.deadline <= now;
+        let has_ended =
+            |call: &Call| has_met_cluster(call) || forbidden.is_some() || call.deadline <= now;
         if !self.inits.calls.iter().any(has_ended) {
             return;
         }
@@ -186,10 +217,13 @@ impl Engine {
             let why = call.yields_to.as_ref().map_or_else(|| obstacle.clone(), describe_restorer);
             match forbidden {
                 _ if exists && call.backup.is_some() => call.refuse(EXISTS, requests),
-                _ if has_met_cluster(&call) => {
-                    requests.answer(call.asker, Answer::Initialized(Ok(call.has_permitted && !is_restored)))
+                _ if has_met_cluster(&call) => requests.answer(
+                    call.asker,
+                    Answer::Initialized(Ok(call.has_permitted && !is_restored)),
+                ),
+                _ if call.has_permitted => {
+                    call.fail(Error::Unknown(Doubt::Deadline { why }), requests)
                 }
-                _ if call.has_permitted => call.fail(Error::Unknown(Doubt::Deadline { why }), requests),
                 Some(why) => call.refuse(why, requests),
                 None => call.refuse(why, requests),
             }
@@ -199,7 +233,8 @@ impl Engine {
         }
     }
 
-    /// Returns `true` if this node has the data of a cluster, or another one has just said that it has.
+    /// Returns `true` if this node has the data of a cluster, or another one has just said that it
+    /// has.
     fn knows_of_cluster(&self) -> bool {
         let is_reported = match self.transport.discovery() {
             Some(replicas) => {
@@ -210,7 +245,9 @@ impl Engine {
                         && replicas.is_fresh(replica, self.now)
                 })
             }
-            None => self.transport.peers().any(|peer| matches!(peer.state, PeerState::InCluster(_))),
+            None => {
+                self.transport.peers().any(|peer| matches!(peer.state, PeerState::InCluster(_)))
+            }
         };
         is_reported || self.raft.is_bootstrapped()
     }
@@ -229,7 +266,10 @@ impl Engine {
         };
         self.set_intent(intent);
         let may_restore = intent == Intent::Restore
-            && self.autopilot.founding(self.facts()).is_some_and(|founding| founding.check_restore().is_ok());
+            && self
+                .autopilot
+                .founding(self.facts())
+                .is_some_and(|founding| founding.check_restore().is_ok());
         let restoring =
             self.inits.calls.iter().position(|call| call.backup.is_some()).filter(|_| may_restore);
         if let Some(Call { asker, backup: Some(backup), deadline, .. }) =
@@ -253,9 +293,11 @@ impl Engine {
 
     fn intent_of_replica(&mut self) -> Intent {
         let own_restore = self.is_restoring().then(|| self.own.id.clone());
-        let mut intent = if self.recovery.is_under_way() { Intent::Restore } else { Intent::Nothing };
+        let mut intent =
+            if self.recovery.is_under_way() { Intent::Restore } else { Intent::Nothing };
         for mut call in core::mem::take(&mut self.inits.calls) {
-            let founding = self.autopilot.founding(self.facts()).filter(|_| self.transport.is_blank());
+            let founding =
+                self.autopilot.founding(self.facts()).filter(|_| self.transport.is_blank());
             let restorer =
                 founding.as_ref().and_then(|founding| founding.restorer_since(call.began)).cloned();
             if call.backup.is_none() {
@@ -289,7 +331,8 @@ impl Engine {
         let has_changed = core::mem::replace(&mut self.inits.intent, intent) != intent;
         match self.transport.discovery_mut() {
             Some(replicas) => {
-                (replicas.init.intent, replicas.init.is_pending) = (intent, !self.inits.calls.is_empty());
+                (replicas.init.intent, replicas.init.is_pending) =
+                    (intent, !self.inits.calls.is_empty());
                 // Earlier answers are of replicas that did not know of the backup.
                 if has_changed && intent == Intent::Restore {
                     replicas.disturbed_at = self.now;

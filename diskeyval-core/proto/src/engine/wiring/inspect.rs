@@ -16,7 +16,8 @@ impl Engine {
         Engine::open_with(settings, prng)
     }
 
-    /// Returns `true` if the election timer of such a node is not due at `now`, but would be with less jitter.
+    /// Returns `true` if the election timer of such a node is not due at `now`, but would be with
+    /// less jitter.
     pub fn may_time_out(&self, now: Instant) -> bool {
         self.has_begun && !self.phase.is_opening() && self.raft.may_time_out(now)
     }
@@ -84,14 +85,15 @@ impl Engine {
         self.state.kv.hash()
     }
 
-    /// Returns the last applied entry and the hash of the state, if this node serves as an observer.
+    /// Returns the last applied entry and the hash of the state, if this node serves as an
+    /// observer.
     pub fn served_copy(&self) -> Option<(crate::Index, u128)> {
         self.observer.uplink().map(|_| (self.state.kv.applied(), self.state.kv.hash()))
     }
 
-    /// Returns the records that the last turn has written, and the number of the last one. The numbers
-    /// start at 1 for each opening. The first record is the incarnation, which is written only at the first
-    /// start.
+    /// Returns the records that the last turn has written, and the number of the last one. The
+    /// numbers start at 1 for each opening. The first record is the incarnation, which is written
+    /// only at the first start.
     pub fn journal(&self) -> (&[Record], u64) {
         let store = self.raft.store();
         (store.journal(), store.journal_numbers().0)
@@ -102,8 +104,8 @@ impl Engine {
         self.raft.store().journal_numbers().1
     }
 
-    /// Returns the records that the last opening has found, all of them durable; `None` while they are
-    /// being read.
+    /// Returns the records that the last opening has found, all of them durable; `None` while they
+    /// are being read.
     pub fn found(&self) -> Option<&[Record]> {
         self.disk.records_at_open.as_deref()
     }
@@ -119,19 +121,22 @@ impl Engine {
         })
     }
 
-    /// Returns what this node has reported to its linked followers about the commit index, if it leads and has not stopped.
+    /// Returns what this node has reported to its linked followers about the commit index, if it
+    /// leads and has not stopped.
     pub fn told(&self) -> impl Iterator<Item = Told<'_>> {
         let told = self.raft.sent_commits().filter(|_| !self.is_over());
         told.map(|(peer, commit, known)| Told { peer, commit, known })
     }
 
-    /// Returns the followers of this leader that could take more entries: the last one that each was sent, and the last of the log.
+    /// Returns the followers of this leader that could take more entries: the last one that each
+    /// was sent, and the last of the log.
     pub fn sent(&self) -> impl Iterator<Item = (&crate::NodeId, crate::Index, crate::Index)> {
         let sent = self.raft.followers_with_open_window().filter(|_| !self.is_over());
         sent.map(|(peer, sent)| (peer, sent, self.raft.log().last().index))
     }
 
-    /// Returns the leader of the present term, if requests go there, and the highest index that a read waits for.
+    /// Returns the leader of the present term, if requests go there, and the highest index that a
+    /// read waits for.
     pub fn awaited_by_reads(&self) -> Option<(&crate::NodeId, crate::Index)> {
         let index = self.requests.highest_read_index()?;
         let (leader, term) = match self.requests.route()? {

@@ -10,13 +10,16 @@
 //! ```
 //!
 //! - `Opening` reads and verifies the directory. A memory-only node begins in `Serving`.
-//! - `HandingOver` waits until the cluster can do without this node. A node goes through it if it leaves the cluster, or if it
-//!   uses *discovery*, with which nodes find each other through DNS and manage the membership themselves.
-//! - `Stopping` ends the leases that the embedding program holds on keys, transfers leadership, and makes the log durable.
-//! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
-//!   lead from `Serving` back to `Opening`.
+//! - `HandingOver` waits until the cluster can do without this node. A node goes through it if it
+//!   leaves the cluster, or if it uses *discovery*, with which nodes find each other through DNS
+//!   and manage the membership themselves.
+//! - `Stopping` ends the leases that the embedding program holds on keys, transfers leadership, and
+//!   makes the log durable.
+//! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the
+//!   directory again. A reset can also lead from `Serving` back to `Opening`.
 //!
-//! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
+//! A fault that endangers the guarantees of the node leads from any phase to `Halted`.
+//! [`Phase::leads_to`] lists all transitions.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -48,13 +51,14 @@ use crate::snapshot::Snapshots;
 use crate::store::Opening;
 use crate::transport::Transport;
 use crate::types::{
-    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, Refusal, StorageFault, StorageKind,
+    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, Refusal, StorageFault,
+    StorageKind,
 };
 
 // Starting.
 impl Engine {
-    /// Opens a node. All random numbers come from `seed`, including the incarnation, so a real node needs a
-    /// new seed at each start. The first turn is due at once.
+    /// Opens a node. All random numbers come from `seed`, including the incarnation, so a real node
+    /// needs a new seed at each start. The first turn is due at once.
     ///
     /// If the configuration has `persistence`, the node first reads its directory
     /// ([`Effect::Disk`](crate::Effect::Disk)). Until that is complete and verified, it accepts no
@@ -65,16 +69,19 @@ impl Engine {
 
     /// Opens a node that draws its random numbers from `prng`.
     pub(in crate::engine) fn open_with(settings: Settings, mut prng: Prng) -> Engine {
-        // The incarnation is the random id of a node's data. If the directory has one already, that replaces this new one.
+        // The incarnation is the random id of a node's data. If the directory has one already, that
+        // replaces this new one.
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
         let mut engine = Engine::with_empty_state(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
             // What the store writes into a new directory, and expects in an existing one.
             let identity = new_storage_identity(&settings, incarnation, &mut prng);
-            // With discovery, the node may never become a member, so its log may stay empty. Little space is preallocated then.
+            // With discovery, the node may never become a member, so its log may stay empty. Little
+            // space is preallocated then.
             let opening = Opening::new(identity).may_stay_empty(settings.discovery.is_some());
-            // If the directory is damaged, a reset needs these to start the node again with new data.
+            // If the directory is damaged, a reset needs these to start the node again with new
+            // data.
             let next_incarnation = NextIncarnation { settings, prng };
             let opener = Opener::new(opening, next_incarnation);
             engine.enter_phase(Phase::Opening(Box::new(opener)));
@@ -143,13 +150,15 @@ impl Engine {
         self.disk.records_at_open.get_or_insert_with(|| self.raft.durable_records());
     }
 
-    /// Passes the stored log to Raft, if the directory has been read and verified. Called after each disk operation of `Opening`.
+    /// Passes the stored log to Raft, if the directory has been read and verified. Called after
+    /// each disk operation of `Opening`.
     pub(super) fn continue_opening(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
         let end_of_snapshot = opener.base();
         match self.raft.open(&mut opener.opening, end_of_snapshot) {
-            // More disk operations have to complete first. The last one writes the end of the log again, since a crashed run may have
-            // left it only in the cache of the operating system.
+            // More disk operations have to complete first. The last one writes the end of the log
+            // again, since a crashed run may have left it only in the cache of the operating
+            // system.
             None => {}
             Some(Ok(stored)) => self.finish_opening(stored.incarnation, stored.is_reset),
             // The files hold a log that no run can have written.
@@ -160,7 +169,8 @@ impl Engine {
         }
     }
 
-    /// Begins to serve with what the directory holds. `is_reset` means that this storage has replaced damaged storage.
+    /// Begins to serve with what the directory holds. `is_reset` means that this storage has
+    /// replaced damaged storage.
     fn finish_opening(&mut self, incarnation: Incarnation, is_reset: bool) {
         #[cfg(any(test, feature = "inspect"))]
         {
@@ -173,7 +183,8 @@ impl Engine {
             self.restore_keys(snapshot.machine);
         }
         self.own.incarnation = incarnation;
-        // A node that was reset may have belonged to a cluster before, so it must not bootstrap one.
+        // A node that was reset may have belonged to a cluster before, so it must not bootstrap
+        // one.
         self.admission.is_reset = is_reset;
         self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
         self.accept_connections(incarnation);
@@ -198,11 +209,13 @@ impl Engine {
         self.transport.set_ready(incarnation);
         // Discovery also tries the addresses that the log names, beside those from DNS.
         if let Some(discovery) = self.transport.discovery_mut() {
-            discovery.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
+            discovery
+                .set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
         }
     }
 
-    /// Handles a directory that cannot be opened. With damaged files, the node waits for a reset. Any other fault halts it.
+    /// Handles a directory that cannot be opened. With damaged files, the node waits for a reset.
+    /// Any other fault halts it.
     pub(super) fn on_opening_fault(&mut self, fault: StorageFault) {
         let Phase::Opening(opener) = &self.phase else { return };
         if let Some(stored) = opener.opening.incarnation() {
@@ -210,7 +223,11 @@ impl Engine {
         }
         match fault {
             StorageFault::Damaged(damage) => {
-                self.enter_damaged_state(damage, opener.opening.cluster(), opener.next_incarnation.clone());
+                self.enter_damaged_state(
+                    damage,
+                    opener.opening.cluster(),
+                    opener.next_incarnation.clone(),
+                );
             }
             fault => self.halt(Fault::Storage(fault)),
         }
@@ -219,13 +236,16 @@ impl Engine {
 
 // Stopping and halting.
 impl Engine {
-    /// Handles a request to stop, or to leave the cluster. `asker` gets its answer once the node has stopped.
+    /// Handles a request to stop, or to leave the cluster. `asker` gets its answer once the node
+    /// has stopped.
     pub(in crate::engine) fn on_stop_request(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
             Phase::Serving => {
-                // A node that leaves, or uses discovery, may have to hand its role over first. The autopilot, which manages the
-                // membership, decides that. `parts!` lends it the other parts of the engine.
-                let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
+                // A node that leaves, or uses discovery, may have to hand its role over first. The
+                // autopilot, which manages the membership, decides that. `parts!` lends it the
+                // other parts of the engine.
+                let handover =
+                    self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
                 if let Some(handover) = handover {
                     self.enter_phase(Phase::HandingOver(Box::new(handover)));
                 } else {
@@ -240,7 +260,8 @@ impl Engine {
                 self.shut_down(Phase::Stopped);
                 self.requests.answer(asker, Answer::Stopped);
             }
-            // The requests were closed when this phase began. Since then, a damaged node may have begun to recover or to observe.
+            // The requests were closed when this phase began. Since then, a damaged node may have
+            // begun to recover or to observe.
             Phase::Halted(_) | Phase::Damaged(..) => {
                 self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
                 self.observer.end_feed(parts!(self), &CloseReason::Stopping);
@@ -251,28 +272,32 @@ impl Engine {
         }
     }
 
-    /// Begins to end the leases on the program's keys, and to transfer leadership. The phase `Stopping` takes at most one election timeout.
-    /// `stop_requests` are answered at its end.
+    /// Begins to end the leases on the program's keys, and to transfer leadership. The phase
+    /// `Stopping` takes at most one election timeout. `stop_requests` are answered at its end.
     pub(super) fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
         // The leases get half of the time. The other half is for the log.
         let are_leases_ending = self.requests.end_leases(self.now + timeout / 2);
         if are_leases_ending {
-            // The writes that revoke the leases have to go out first: a leader takes no writes while it transfers leadership.
+            // The writes that revoke the leases have to go out first: a leader takes no writes
+            // while it transfers leadership.
             self.send_requests();
         }
-        // A leader appends the current replicated time, the clock of expiring keys, so that the next leader continues from there.
+        // A leader appends the current replicated time, the clock of expiring keys, so that the
+        // next leader continues from there.
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         // This does nothing unless the node leads.
         self.raft.transfer_leadership();
         self.enter_phase(Phase::Stopping { stop_requests, give_up_at: self.now + timeout });
     }
 
-    /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or at `give_up_at`.
+    /// Stops the node once its leases have ended, its leadership is transferred and its log is
+    /// durable, or at `give_up_at`.
     pub(in crate::engine) fn finish_stop(&mut self) {
         let Phase::Stopping { give_up_at, .. } = &self.phase else { return };
         let may_wait = self.now < *give_up_at;
-        if may_wait && (self.raft.is_transferring_leadership() || self.requests.are_leases_ending()) {
+        if may_wait && (self.raft.is_transferring_leadership() || self.requests.are_leases_ending())
+        {
             return;
         }
         // The seal marks the end of the log on the disk.
@@ -302,7 +327,8 @@ impl Engine {
 
     /// Ends all pending requests, except for the requests to stop.
     ///
-    /// Each part refuses its requests that cannot have taken effect. For the others, the outcome is unknown, because of `fault` or else the stop.
+    /// Each part refuses its requests that cannot have taken effect. For the others, the outcome is
+    /// unknown, because of `fault` or else the stop.
     pub(super) fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
         self.observer.end_feed(parts!(self), &CloseReason::Stopping);

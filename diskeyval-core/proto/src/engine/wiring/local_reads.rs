@@ -1,8 +1,9 @@
 //! Reads that the threads of a program answer themselves, between two turns of the engine.
 //!
-//! A driver takes a [`Reader`] after a turn, before it passes on any answer or event, and withdraws the reader before the next turn.
-//! So a reader always has the present state, and its lease ends before the node sends `TimeoutNow` or a vote. Nothing shares the keys
-//! during a turn, so writes copy nothing.
+//! A driver takes a [`Reader`] after a turn, before it passes on any answer or event, and withdraws
+//! the reader before the next turn. So a reader always has the present state, and its lease ends
+//! before the node sends `TimeoutNow` or a vote. Nothing shares the keys during a turn, so writes
+//! copy nothing.
 
 use crate::engine::Engine;
 use crate::engine::own::Phase;
@@ -26,9 +27,15 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Returns the value of a key, or `None` if only the engine can answer. `now` reads the clock of the engine.
+    /// Returns the value of a key, or `None` if only the engine can answer. `now` reads the clock
+    /// of the engine.
     #[inline]
-    pub fn get(&self, key: &[u8], read: Read, now: impl FnOnce() -> Instant) -> Option<Option<Versioned>> {
+    pub fn get(
+        &self,
+        key: &[u8],
+        read: Read,
+        now: impl FnOnce() -> Instant,
+    ) -> Option<Option<Versioned>> {
         let is_allowed = match read {
             Read::Local => true,
             Read::AtLeast(revision) => revision <= self.revision,
@@ -46,7 +53,8 @@ impl Reader {
     }
 }
 
-/// The whole state of a node after a turn. Unlike a [`Reader`], it answers every local read, in every phase.
+/// The whole state of a node after a turn. Unlike a [`Reader`], it answers every local read, in
+/// every phase.
 #[derive(Clone, Debug)]
 pub struct LocalState {
     view: View,
@@ -57,11 +65,15 @@ pub struct LocalState {
 }
 
 impl LocalState {
-    /// Returns what the engine would answer, or a refusal where it would wait, or `None` if the request is no local read.
+    /// Returns what the engine would answer, or a refusal where it would wait, or `None` if the
+    /// request is no local read.
     pub fn answer(&self, request: &Request) -> Option<Answer> {
         let view = self.refusal.clone().map(|()| &self.view);
         let complete = || match self.view.usage.is_incomplete {
-            true => Err(Refusal::NoQuorum { why: "an inline callback cannot wait for one".into() }.into()),
+            true => {
+                Err(Refusal::NoQuorum { why: "an inline callback cannot wait for one".into() }
+                    .into())
+            }
             false => Ok(()),
         };
         Some(match request {
@@ -72,8 +84,10 @@ impl LocalState {
             }
             Request::Get { key, read: Read::Local } => Answer::Read(view.and_then(|view| {
                 check_part("key", key.len(), self.max_key)?;
-                view.find(key)
-                    .map_or_else(|| complete().map(|()| None), |found| Ok(Some(found.to_versioned())))
+                view.find(key).map_or_else(
+                    || complete().map(|()| None),
+                    |found| Ok(Some(found.to_versioned())),
+                )
             })),
             _ => return None,
         })
@@ -81,13 +95,15 @@ impl LocalState {
 }
 
 impl Engine {
-    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
+    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer
+    /// with a state.
     #[inline]
     pub(in crate::engine) fn serves_its_state(&self) -> bool {
         self.admission.admitted || (self.observer.is_active() && self.state.kv.applied() > Index(0))
     }
 
-    /// Returns `true` until this process has applied what it had stored, or has got the keys for the first time.
+    /// Returns `true` until this process has applied what it had stored, or has got the keys for
+    /// the first time.
     pub(in crate::engine) fn is_loading(&self) -> bool {
         !self.serves_its_state() || self.state.kv.applied() < self.raft.last_restored()
     }

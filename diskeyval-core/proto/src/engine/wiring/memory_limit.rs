@@ -1,11 +1,15 @@
-//! Fits the limits of a running node to the memory of its process, which a container can change at any time.
+//! Fits the limits of a running node to the memory of its process, which a container can change at
+//! any time.
 //!
-//! 1. Each limit that the user has left to its default becomes what it would be after a start with the new memory.
-//! 2. Options that the user has set stay. If the memory has fallen too far for one of them, the status says so.
-//! 3. Snapshots aim at a lowered limit of the log at once. But writes, and so renewals of leases, are refused at that size only after
-//!    the log has shrunk.
+//! 1. Each limit that the user has left to its default becomes what it would be after a start with
+//!    the new memory.
+//! 2. Options that the user has set stay. If the memory has fallen too far for one of them, the
+//!    status says so.
+//! 3. Snapshots aim at a lowered limit of the log at once. But writes, and so renewals of leases,
+//!    are refused at that size only after the log has shrunk.
 //!
-//! Fixed limits would not do: all replicas get the same writes, so a lower limit would kill them all.
+//! Fixed limits would not do: all replicas get the same writes, so a lower limit would kill them
+//! all.
 
 use alloc::format;
 use alloc::string::String;
@@ -28,9 +32,11 @@ impl Engine {
     pub(in crate::engine) fn on_memory_limit(&mut self, bytes: usize) {
         let Some(given) = &self.settings.given_limits else { return };
         let bytes = bytes.max(MIN_MEMORY);
-        let fitted = Limits { memory_bytes: given.memory_bytes.or(Some(bytes)), ..given.clone() }.fitted();
+        let fitted =
+            Limits { memory_bytes: given.memory_bytes.or(Some(bytes)), ..given.clone() }.fitted();
         let at_start = self.state.memory.limit.map_or(bytes, |limit| limit.at_start);
-        self.state.memory.limit = Some(ProcessLimit { at_start, bytes, log_bytes: fitted.log_bytes });
+        self.state.memory.limit =
+            Some(ProcessLimit { at_start, bytes, log_bytes: fitted.log_bytes });
         if fitted.memory_bytes == self.settings.limits.memory_bytes {
             return;
         }
@@ -38,11 +44,13 @@ impl Engine {
         self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         self.settings.limits = Limits { log_bytes: self.settings.limits.log_bytes, ..fitted };
         self.fit_log_limit();
-        let what = format!("fits its limits to the {} MiB of memory that it may use now", bytes >> 20);
+        let what =
+            format!("fits its limits to the {} MiB of memory that it may use now", bytes >> 20);
         self.effects.push_back(Effect::Event(Event::Decision { what }));
     }
 
-    /// Moves the limit of the log towards its share of the memory (rule 3), and passes the limits on.
+    /// Moves the limit of the log towards its share of the memory (rule 3), and passes the limits
+    /// on.
     pub(super) fn fit_log_limit(&mut self) {
         let Some(ProcessLimit { log_bytes: share, .. }) = self.state.memory.limit else { return };
         let limits = &mut self.settings.limits;
@@ -56,13 +64,14 @@ impl Engine {
     /// Describes the options that no longer fit, since the memory has fallen.
     pub(super) fn memory_limit_trouble(&self) -> Option<String> {
         let limit = self.state.memory.limit.filter(|limit| limit.bytes < limit.at_start)?;
-        let options: Vec<&str> = self.settings.given_limits.as_ref()?.too_large_for(limit.bytes).collect();
+        let options: Vec<&str> =
+            self.settings.given_limits.as_ref()?.too_large_for(limit.bytes).collect();
         if options.is_empty() {
             return None;
         }
         Some(format!(
-            "its memory limit has fallen from {} to {} MiB, which is too little for its `{}`: raise the limit again, or restart the \
-             node with less in that option",
+            "its memory limit has fallen from {} to {} MiB, which is too little for its `{}`: \
+             raise the limit again, or restart the node with less in that option",
             limit.at_start >> 20,
             limit.bytes >> 20,
             options.join("` and `")

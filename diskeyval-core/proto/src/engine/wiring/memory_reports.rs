@@ -1,4 +1,5 @@
-//! Takes the driver's reports of memory, and lowers the quota while memory is short (`state/memory.rs`).
+//! Takes the driver's reports of memory, and lowers the quota while memory is short
+//! (`state/memory.rs`).
 
 use alloc::format;
 use alloc::string::String;
@@ -18,16 +19,20 @@ impl Engine {
         self.state.kv.memory_bytes() + self.raft.log().bytes() + self.state.watches.history.bytes()
     }
 
-    /// Records the memory of the process. While little is available, the quota is lowered to the present size of the state.
+    /// Records the memory of the process. While little is available, the quota is lowered to the
+    /// present size of the state.
     #[cold]
     pub(in crate::engine) fn on_memory_report(&mut self, usage: MemoryUsage) {
         self.fit_log_limit();
-        let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
+        let limit = self
+            .memory_bytes()
+            .unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
         let model = self.model_bytes();
         let state = &mut self.state;
         state.memory.record_usage(usage, model, limit, &state.kv, self.now);
         let was_lowered = state.quota.lowered().is_some();
-        // The end of a shortage takes more memory than its beginning, so that the quota does not flap.
+        // The end of a shortage takes more memory than its beginning, so that the quota does not
+        // flap.
         let min_available = if was_lowered { limit / 6 } else { limit / 8 };
         let is_short = usage.available_bytes < min_available;
         state.quota.lower_to(is_short.then(|| state.kv.bytes()), &mut self.transport);
@@ -47,10 +52,12 @@ impl Engine {
     pub(in crate::engine) fn memory_trouble(&self) -> Option<String> {
         let (quota, usage) = self.state.quota.lowered().zip(self.state.memory.usage)?;
         let [quota, left, resident, model] =
-            [quota, usage.available_bytes, usage.resident_bytes, self.model_bytes()].map(|bytes| bytes >> 20);
+            [quota, usage.available_bytes, usage.resident_bytes, self.model_bytes()]
+                .map(|bytes| bytes >> 20);
         Some(format!(
-            "only {left} MiB of memory are left, so its quota is lowered to {quota} MiB (the process takes {resident} MiB, and the \
-             store explains {model} MiB): give the node more memory, or restart it"
+            "only {left} MiB of memory are left, so its quota is lowered to {quota} MiB (the \
+             process takes {resident} MiB, and the store explains {model} MiB): give the node \
+             more memory, or restart it"
         ))
     }
 }

@@ -1,5 +1,6 @@
-//! Messages between nodes besides consensus ([`Service`]): the writes, sessions and reads that a node sends to its leader, the member
-//! list, and reports of full disks. A `question` is the number by which a node matches an answer to its request.
+//! Messages between nodes besides consensus ([`Service`]): the writes, sessions and reads that a
+//! node sends to its leader, the member list, and reports of full disks. A `question` is the number
+//! by which a node matches an answer to its request.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -18,8 +19,8 @@ use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
 use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId, Owner, Payload,
-    Refusal, StorageKind, Term, Write,
+    CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId, Owner,
+    Payload, Refusal, StorageKind, Term, Write,
 };
 
 /// The longest reason that a leader can give, in characters.
@@ -38,7 +39,8 @@ impl From<WriteRejection> for NotAppended {
     }
 }
 
-/// Why the cluster does not take a write of a higher level yet. The level is the feature version of the log.
+/// Why the cluster does not take a write of a higher level yet. The level is the feature version of
+/// the log.
 enum TooNew {
     /// The leader cannot confirm that all members support the level.
     Members(LevelError),
@@ -61,8 +63,8 @@ const MAX_CHANGE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 impl Engine {
     /// Handles a message of a peer that is not part of consensus. Only a write has a `payload`.
     pub(in crate::engine) fn serve(&mut self, from: &NodeId, service: Service, payload: Bytes) {
-        // A provisional peer may only exchange consensus messages. A leader, which could grant any of these
-        // requests, knows all members and needs no provisional link.
+        // A provisional peer may only exchange consensus messages. A leader, which could grant any
+        // of these requests, knows all members and needs no provisional link.
         let is_forbidden = service.is_asked_of_a_leader() && self.transport.is_provisional(from);
         mutate!(is_forbidden, GuestsAreServed => false);
         if is_forbidden {
@@ -83,7 +85,11 @@ impl Engine {
             Service::OpenSession => {
                 let boot = self.transport.boot_of(from).ok_or(WriteRejection::NotLeader);
                 if let Err(why) = boot.and_then(|boot| self.open_session(from.clone(), boot)) {
-                    self.transport.send_service(from, Service::Refused { seq: 0, attempt: 0, why }, &[]);
+                    self.transport.send_service(
+                        from,
+                        Service::Refused { seq: 0, attempt: 0, why },
+                        &[],
+                    );
                 }
             }
             Service::Write { seq, attempt } => {
@@ -93,13 +99,17 @@ impl Engine {
                 let appended = match Entry::parse(payload).map(|entry| entry.payload) {
                     Ok(Payload::Write(write)) if write.seq == seq => self.append_write(from, write),
                     Ok(_) | Err(_) => {
-                        return self.transport.close_after_bad_message(from, CloseReason::Malformed);
+                        return self
+                            .transport
+                            .close_after_bad_message(from, CloseReason::Malformed);
                     }
                 };
                 let refused = match appended {
                     Ok(()) => return self.raft.mark_last_entry_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
-                    Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
+                    Err(NotAppended::TooNew(why)) => {
+                        Service::TooNew { seq, attempt, why: why.to_string() }
+                    }
                     Err(NotAppended::OverQuota(OverQuota { used, quota, member })) => {
                         Service::OutOfMemory { seq, attempt, used, quota, member }
                     }
@@ -115,11 +125,16 @@ impl Engine {
                 if !self.sends_requests_to(from) => {}
             Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
             Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
-                let limit = self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
+                let limit =
+                    self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
                 self.requests.refused_with(seq, attempt, Some(Refusal::LogFull { limit }));
             }
             Service::OutOfMemory { seq, attempt, used, quota, member } => {
-                self.requests.refused_with(seq, attempt, Some(Refusal::OutOfMemory { used, quota, member }));
+                self.requests.refused_with(
+                    seq,
+                    attempt,
+                    Some(Refusal::OutOfMemory { used, quota, member }),
+                );
             }
             Service::Refused { seq, attempt, why } => self.requests.refused(seq, attempt, why),
             Service::TooNew { seq, attempt, why } => {
@@ -132,12 +147,18 @@ impl Engine {
                     self.transport.send_service(from, Service::ReadRefused { question }, &[]);
                 }
             }
-            Service::ReadAt { question, index } => self.requests.question_answered(question, Some(index)),
+            Service::ReadAt { question, index } => {
+                self.requests.question_answered(question, Some(index))
+            }
             Service::ReadRefused { question } => self.requests.question_answered(question, None),
             Service::Transfer { question, to } => {
                 let requester = Requester::Peer(from.clone(), question);
                 if let Err(why) = self.raft.transfer_leadership_to(requester, to.as_ref()) {
-                    self.transport.send_service(from, Service::NotTransferred { question, why }, &[]);
+                    self.transport.send_service(
+                        from,
+                        Service::NotTransferred { question, why },
+                        &[],
+                    );
                 }
             }
             // A node that has a log takes the members from it.
@@ -168,7 +189,9 @@ impl Engine {
                     self.distances.record(from, round_trip);
                 }
             }
-            Service::Complaint(complaint) => self.slow_leaders.on_complaint(parts!(self), from, complaint),
+            Service::Complaint(complaint) => {
+                self.slow_leaders.on_complaint(parts!(self), from, complaint)
+            }
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.record_version(from, version);
                 self.raft.set_peer_lease_reads(from, uses_lease_reads);
@@ -176,7 +199,9 @@ impl Engine {
             Service::Lags { lags } if self.raft.leader() == Some(from) => {
                 self.peer_facts.record_lags(lags, &self.raft)
             }
-            Service::Replicated { up_to } if self.raft.leader() == Some(from) => self.shorten_log(up_to),
+            Service::Replicated { up_to } if self.raft.leader() == Some(from) => {
+                self.shorten_log(up_to)
+            }
             Service::Replicated { .. } | Service::Lags { .. } => {}
             Service::Room { is_full } => self.set_peer_disk_full(from, is_full),
             Service::Limits { quota, log_bytes } => {
@@ -205,7 +230,8 @@ impl Engine {
         }
     }
 
-    /// Returns `true` if the requests of this node go to this peer as the leader. An observer sends them through its member instead.
+    /// Returns `true` if the requests of this node go to this peer as the leader. An observer sends
+    /// them through its member instead.
     #[inline]
     pub(super) fn sends_requests_to(&self, peer: &NodeId) -> bool {
         self.observer.uplink().is_none()
@@ -264,17 +290,26 @@ impl Engine {
         let mut placeholder = None;
         if let Content::Batch(operations) = &mut write.content {
             placeholder = operations.placeholder();
-            operations.time =
-                self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
+            operations.time = self
+                .state
+                .clock
+                .stamp(&self.raft, &self.state.kv)
+                .ok_or(WriteRejection::NotLeader)?;
         }
         let limits = &self.settings.limits;
         let payload_bytes = write.content.payload();
         match check_room(&self.raft, limits, payload_bytes) {
-            // Renewals may use the reserve of the log. They are small, each node sends one at a time, and its leases depend on them.
-            Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload_bytes)?,
+            // Renewals may use the reserve of the log. They are small, each node sends one at a
+            // time, and its leases depend on them.
+            Err(_) if write.content.renews_leases() => {
+                check_reserve(&self.raft, limits, payload_bytes)?
+            }
             checked => checked?,
         }
-        self.state.quota.check(&write.content, &self.raft, &self.state.kv).map_err(NotAppended::OverQuota)?;
+        self.state
+            .quota
+            .check(&write.content, &self.raft, &self.state.kv)
+            .map_err(NotAppended::OverQuota)?;
         // This comes last: a write that is refused for another reason must not upgrade the cluster.
         let level = write.content.level();
         if self.transport.highest_version() < level.protocol() {
@@ -285,10 +320,14 @@ impl Engine {
         if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
             self.raft.fill_in(placeholder, write.session, operations);
         }
-        self.raft.propose(Payload::Write(write)).map(drop).map_err(|_| WriteRejection::NotLeader.into())
+        self.raft
+            .propose(Payload::Write(write))
+            .map(drop)
+            .map_err(|_| WriteRejection::NotLeader.into())
     }
 
-    /// Tells consensus whether [`Engine::append_write`] would take the largest write before any further entry is applied.
+    /// Tells consensus whether [`Engine::append_write`] would take the largest write before any
+    /// further entry is applied.
     #[inline]
     pub(in crate::engine) fn update_headroom(&mut self) {
         let limits = &self.settings.limits;
@@ -354,7 +393,8 @@ impl Engine {
         }
     }
 
-    /// Appends the waiting writes to the log, or forwards them to the leader while the link has room.
+    /// Appends the waiting writes to the log, or forwards them to the leader while the link has
+    /// room.
     #[inline(always)]
     fn send_writes(&mut self, route: &Route) {
         while let Some((write, attempt)) = self.requests.next_to_send() {
@@ -387,7 +427,8 @@ impl Engine {
         }
     }
 
-    /// Asks the leader for the index that waiting reads have to apply first (ReadIndex, section 6.4 of the Raft thesis).
+    /// Asks the leader for the index that waiting reads have to apply first (ReadIndex, section 6.4
+    /// of the Raft thesis).
     #[inline(always)]
     fn request_read_index(&mut self, route: &Route, question: u64, by_lease: bool) {
         let asked = match route {
@@ -395,12 +436,14 @@ impl Engine {
             Route::There(leader, _) => {
                 let read = Service::Read { question, by_lease };
                 if is_armed(Mutant::QuestionOfLaterTermCounts) {
-                    let members = self.state.kv.members().into_iter().flat_map(|members| members.members());
+                    let members =
+                        self.state.kv.members().into_iter().flat_map(|members| members.members());
                     for other in members.filter(|seat| seat.id != *leader) {
                         self.transport.send_service(&other.id, read.clone(), &[]);
                     }
                 }
-                // Only the leader of the present term may be asked: it may take the question as a confirmation.
+                // Only the leader of the present term may be asked: it may take the question as a
+                // confirmation.
                 self.transport.send_service(leader, read, &[])
             }
         };
@@ -409,7 +452,8 @@ impl Engine {
         }
     }
 
-    /// Sends leadership transfers and membership changes to the leader, or starts them if this node leads.
+    /// Sends leadership transfers and membership changes to the leader, or starts them if this node
+    /// leads.
     pub(in crate::engine) fn forward_admin_requests(&mut self) {
         if self.admin.is_empty() {
             return;
@@ -419,12 +463,17 @@ impl Engine {
         let Some(leader) = raft.leader().cloned() else { return };
         let failed = admin.forward(&leader, raft.term(), *now, |question, action, within| {
             if leader != own.id {
-                return Ok(transport.send_service(&leader, action.into_service(question, within), &[]));
+                return Ok(transport.send_service(
+                    &leader,
+                    action.into_service(question, within),
+                    &[],
+                ));
             }
             let requester = Requester::Own(question);
             match action {
                 AdminAction::TransferLeadership(to) => {
-                    raft.transfer_leadership_to(requester, to.as_ref()).map_err(AdminError::Transfer)?;
+                    raft.transfer_leadership_to(requester, to.as_ref())
+                        .map_err(AdminError::Transfer)?;
                 }
                 AdminAction::ChangeMembers(change) => {
                     raft.change_members(requester, change, *now + within).map_err(|why| {
@@ -446,8 +495,9 @@ impl Engine {
         if self.announced.report_room(is_full, &mut self.transport) {
             self.report_disk_full(self.own.id.clone(), is_full);
         }
-        let has_watches =
-            self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
+        let has_watches = self.reported.listening
+            || self.state.is_watched()
+            || self.transport.clients.has_observers();
         self.announced.report_watching(
             has_watches,
             self.now,
@@ -480,17 +530,23 @@ impl Engine {
     #[cold]
     fn measure_distances(&mut self) {
         let is_due = self.distances.take_due_measurement(self.now, self.transport.traffic);
-        let members =
-            self.transport.peers().map(|peer| peer.id).filter(|id| self.raft.configuration().has_member(id));
-        let timed: Vec<NodeId> =
-            members.filter(|id| is_due || self.distances.round_trip_to(id).is_none()).cloned().collect();
+        let members = self
+            .transport
+            .peers()
+            .map(|peer| peer.id)
+            .filter(|id| self.raft.configuration().has_member(id));
+        let timed: Vec<NodeId> = members
+            .filter(|id| is_due || self.distances.round_trip_to(id).is_none())
+            .cloned()
+            .collect();
         for id in &timed {
             self.slow_leaders.request_echo(&mut self.transport, id, self.now);
         }
     }
 
-    /// Notifies the members that a snapshot transfer of this leader advances. The same message prolongs the handover of a member that
-    /// ends, so such a member gets it only by the stricter rule of `fleet/handover/progress.rs`.
+    /// Notifies the members that a snapshot transfer of this leader advances. The same message
+    /// prolongs the handover of a member that ends, so such a member gets it only by the stricter
+    /// rule of `fleet/handover/progress.rs`.
     #[cold]
     fn report_snapshot_transfers(&mut self) {
         if self.slow_leaders.renew_snapshot_excuse(parts!(self), self.feeds.chunks) {
@@ -503,8 +559,8 @@ impl Engine {
         }
     }
 
-    /// Releases the entries that all members hold, unless there may be observers: an observer that moves to this node needs the end
-    /// of the log.
+    /// Releases the entries that all members hold, unless there may be observers: an observer that
+    /// moves to this node needs the end of the log.
     fn shorten_log(&mut self, up_to: Index) {
         let may_have_observers = self
             .transport
@@ -515,12 +571,14 @@ impl Engine {
         }
     }
 
-    /// Returns `true` if an observer with a disk may be away, and need the log when it returns. Discovery may not list it meanwhile.
-    /// Any full cluster may have one that this node has never heard of, for example from before its restart.
+    /// Returns `true` if an observer with a disk may be away, and need the log when it returns.
+    /// Discovery may not list it meanwhile. Any full cluster may have one that this node has never
+    /// heard of, for example from before its restart.
     fn may_observer_return(&self) -> bool {
         let is_full = self.transport.discovery().is_some()
             && self.facts().members().is_some_and(|members| members.learners.len() >= MAX_LEARNERS);
-        self.settings.storage == StorageKind::Disk && (is_full || self.rosters.had_observers_lately(self.now))
+        self.settings.storage == StorageKind::Disk
+            && (is_full || self.rosters.had_observers_lately(self.now))
     }
 
     /// Records whether the disk of a peer is full, and reports a change.
@@ -532,7 +590,8 @@ impl Engine {
         }
     }
 
-    /// Handles a leadership transfer or membership change that failed. A retry waits for one heartbeat interval.
+    /// Handles a leadership transfer or membership change that failed. A retry waits for one
+    /// heartbeat interval.
     fn admin_request_failed(&mut self, question: u64, why: AdminError) {
         self.admin.failed(question, why, self.now + self.settings.heartbeat, &mut self.requests);
     }
@@ -544,11 +603,16 @@ impl Engine {
             return;
         }
         let is_removed = self.admission.removed_by.is_some();
-        self.admin.note_done(self.raft.leader(), self.state.kv.applied(), is_removed, &mut self.requests);
+        self.admin.note_done(
+            self.raft.leader(),
+            self.state.kv.applied(),
+            is_removed,
+            &mut self.requests,
+        );
     }
 
-    /// Sends the messages and answers of consensus. Returns `true` if that answered a read request of this
-    /// node, so that the next one can be sent.
+    /// Sends the messages and answers of consensus. Returns `true` if that answered a read request
+    /// of this node, so that the next one can be sent.
     pub(in crate::engine) fn send_outgoing(&mut self) -> bool {
         while let Some((to, message)) = self.raft.next_outgoing() {
             self.disk.times.sent(&to, &message, self.now);
@@ -558,18 +622,24 @@ impl Engine {
         if !self.raft.has_answers() {
             return false;
         }
-        let failed_transfers: Vec<(Requester, TransferError)> = self.raft.take_failed_transfers().collect();
+        let failed_transfers: Vec<(Requester, TransferError)> =
+            self.raft.take_failed_transfers().collect();
         for (requester, why) in failed_transfers {
             match requester {
                 Requester::Own(question) => {
                     self.admin_request_failed(question, AdminError::Transfer(why));
                 }
                 Requester::Peer(peer, question) => {
-                    self.transport.send_service(&peer, Service::NotTransferred { question, why }, &[]);
+                    self.transport.send_service(
+                        &peer,
+                        Service::NotTransferred { question, why },
+                        &[],
+                    );
                 }
             }
         }
-        let changed: Vec<(Requester, Result<Index, ReconfigureError>)> = self.raft.take_changed().collect();
+        let changed: Vec<(Requester, Result<Index, ReconfigureError>)> =
+            self.raft.take_changed().collect();
         for (requester, result) in changed {
             match (requester, result) {
                 (Requester::Own(question), Ok(at)) => self.admin.members_changed(question, at),
@@ -580,7 +650,9 @@ impl Engine {
                 (Requester::Peer(peer, question), Ok(at)) => {
                     self.transport.send_service(&peer, Service::Changed { question, at }, &[]);
                 }
-                (Requester::Peer(peer, question), Err(why)) => self.refuse_change(&peer, question, why),
+                (Requester::Peer(peer, question), Err(why)) => {
+                    self.refuse_change(&peer, question, why)
+                }
             }
         }
         let mut answered = false;
@@ -602,8 +674,8 @@ impl Engine {
         answered
     }
 
-    /// Sends the member list to a peer. A node that is not admitted yet may know only one member, and has
-    /// to find the leader.
+    /// Sends the member list to a peer. A node that is not admitted yet may know only one member,
+    /// and has to find the leader.
     pub(in crate::engine) fn introduce_to(&mut self, peer: &NodeId) {
         if let Some(members) = self.state.kv.members()
             && self.admission.admitted
@@ -612,11 +684,11 @@ impl Engine {
         }
     }
 
-    /// Sends the member list to a damaged node, which cannot read it from its files and would reject
-    /// messages of a leader it does not know.
+    /// Sends the member list to a damaged node, which cannot read it from its files and would
+    /// reject messages of a leader it does not know.
     ///
-    /// A removed node sends the list from its log, too. It may be the only contact of the damaged node, and
-    /// its log names the members that replaced it.
+    /// A removed node sends the list from its log, too. It may be the only contact of the damaged
+    /// node, and its log names the members that replaced it.
     pub(in crate::engine) fn introduce_to_damaged(&mut self, peer: &NodeId) {
         let Configuration::Seats(_, members) = self.raft.configuration() else { return };
         if is(Mutant::DamagedIsNotIntroduced) {
@@ -625,7 +697,8 @@ impl Engine {
         self.transport.introduce(peer, members);
     }
 
-    /// Reports to pending requests and to the program that the disk of a node has become full, or has room again.
+    /// Reports to pending requests and to the program that the disk of a node has become full, or
+    /// has room again.
     fn report_disk_full(&mut self, node: NodeId, is_full: bool) {
         self.requests.set_full_disks(self.raft.full_disks());
         self.effects.push_back(Effect::Event(Event::DiskFull { node, is_full }));

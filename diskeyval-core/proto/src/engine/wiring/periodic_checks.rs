@@ -1,7 +1,8 @@
 //! The checks that let a cluster come into being, and keep its membership in order.
 //!
-//! With *fixed members*, the settings list the nodes, and they bootstrap the cluster together (`bootstrap.rs`). With *discovery*,
-//! nodes find each other through DNS, and the *autopilot* of each node bootstraps the cluster and manages its members.
+//! With *fixed members*, the settings list the nodes, and they bootstrap the cluster together
+//! (`bootstrap.rs`). With *discovery*, nodes find each other through DNS, and the *autopilot* of
+//! each node bootstraps the cluster and manages its members.
 
 use crate::bootstrap::BootstrapStatus;
 use crate::engine::Engine;
@@ -10,7 +11,8 @@ use crate::io::{Effect, Event};
 use crate::transport::PeerState;
 
 impl Engine {
-    /// Decides whether this node may take part in the bootstrap of a cluster with fixed members. With discovery, the autopilot decides.
+    /// Decides whether this node may take part in the bootstrap of a cluster with fixed members.
+    /// With discovery, the autopilot decides.
     #[inline]
     pub(in crate::engine) fn check_bootstrap(&mut self) {
         if !self.raft.is_bootstrapped() && self.autopilot.discovery.is_none() {
@@ -25,7 +27,8 @@ impl Engine {
             // Our genesis is uncommitted, and that of the peer is committed, so drop ours.
             self.raft.drop_bootstrap();
         }
-        // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
+        // A node that was reset may have belonged to a cluster before, and one that joins expects
+        // an existing cluster.
         let is_blank = !self.admission.is_reset && !self.settings.joins;
         self.raft.allow_bootstrap(is_blank && status == BootstrapStatus::Allowed);
         if let BootstrapStatus::NeedsInit(why) = status
@@ -42,7 +45,8 @@ impl Engine {
         self.bootstrap.check(self.now, self.transport.peers(), self.inits.is_asked_anywhere())
     }
 
-    /// Returns `true` if the log has a genesis (the first entry, with the cluster id), and a peer belongs to another cluster.
+    /// Returns `true` if the log has a genesis (the first entry, with the cluster id), and a peer
+    /// belongs to another cluster.
     fn has_peer_in_other_cluster(&self) -> bool {
         let Some(genesis) = self.raft.log().genesis() else { return false };
         self.transport
@@ -50,9 +54,11 @@ impl Engine {
             .any(|peer| matches!(peer.state, PeerState::InCluster(cluster) if cluster != genesis.cluster))
     }
 
-    /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
+    /// Advances the handover, and runs the periodic checks of the autopilot, which manages the
+    /// members under discovery.
     ///
-    /// The checks are due twice in a heartbeat interval. They have no timer, and run in the first turn after they are due.
+    /// The checks are due twice in a heartbeat interval. They have no timer, and run in the first
+    /// turn after they are due.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
         let is_handover_done = self.autopilot.continue_handover(parts!(self), &self.observer);
@@ -63,10 +69,12 @@ impl Engine {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
             let parts = parts!(self);
             self.autopilot.bootstrap_if_allowed(parts, &self.observer);
-            // A node that is storing a snapshot makes progress as long as it keeps issuing disk operations.
+            // A node that is storing a snapshot makes progress as long as it keeps issuing disk
+            // operations.
             let disk_ops_so_far = self.disk.next_op;
             self.autopilot.report_catch_up_progress(parts, disk_ops_so_far);
-            // A node becomes an observer, which follows the log without being a member, if the cluster has no room for another member.
+            // A node becomes an observer, which follows the log without being a member, if the
+            // cluster has no room for another member.
             self.observer.start_observing_if_needed(parts, may_observe);
             self.autopilot.manage_members_and_probes(parts, &self.observer);
         }

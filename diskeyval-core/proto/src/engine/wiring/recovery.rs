@@ -1,11 +1,13 @@
-//! Single-node recovery, for a cluster that has lost its quorum for good: one survivor continues as the
-//! only voter of a new cluster.
+//! Single-node recovery, for a cluster that has lost its quorum for good: one survivor continues as
+//! the only voter of a new cluster.
 //!
-//! 1. It keeps its state and its whole log, committed or not, because any of these entries may have been
-//!    acknowledged.
-//! 2. The result is a snapshot of a new cluster, and it is installed like one from a leader: it replaces
-//!    state and log once it is durable. After a crash or on a full disk, everything is as before.
-//! 3. Its revision is far above any that the previous cluster can have assigned, so no revision is reused.
+//! 1. It keeps its state and its whole log, committed or not, because any of these entries may have
+//!    been acknowledged.
+//! 2. The result is a snapshot of a new cluster, and it is installed like one from a leader: it
+//!    replaces state and log once it is durable. After a crash or on a full disk, everything is as
+//!    before.
+//! 3. Its revision is far above any that the previous cluster can have assigned, so no revision is
+//!    reused.
 //! 4. Meanwhile the node has no links. Afterwards it refuses the nodes of the previous cluster.
 
 use alloc::boxed::Box;
@@ -27,14 +29,15 @@ use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::Opening;
 use crate::types::{
-    Asker, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId,
-    Refusal, StorageFault, StorageKind, Succession, Term, Timer,
+    Asker, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant,
+    OpId, Refusal, StorageFault, StorageKind, Succession, Term, Timer,
 };
 
 /// The recovery in progress, if any.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Recovery {
-    /// Set from the request until the recovered state has replaced the log, or the recovery has failed.
+    /// Set from the request until the recovered state has replaced the log, or the recovery has
+    /// failed.
     under_way: Option<UnderWay>,
     /// Turns the files of a damaged node into the storage of its new cluster.
     pub(in crate::engine) recoverer: Option<Box<Recoverer>>,
@@ -57,12 +60,17 @@ impl Recovery {
         self.under_way.is_some()
     }
 
-    pub(in crate::engine) fn begin(&mut self, asker: Asker, deadline: Instant, report: Option<Report>) {
+    pub(in crate::engine) fn begin(
+        &mut self,
+        asker: Asker,
+        deadline: Instant,
+        report: Option<Report>,
+    ) {
         self.under_way = Some(UnderWay { asker: Some(asker), deadline, report });
     }
 
-    /// Handles a completed disk operation of a damaged node. Returns `true` once its directory is that of
-    /// the new cluster.
+    /// Handles a completed disk operation of a damaged node. Returns `true` once its directory is
+    /// that of the new cluster.
     pub(in crate::engine) fn disk_done(
         &mut self,
         op: OpId,
@@ -87,13 +95,20 @@ impl Recovery {
         Ok(is_done)
     }
 
-    /// Answers the request once the state has replaced the log. Returns `true` if the recovery has ended with this call.
+    /// Answers the request once the state has replaced the log. Returns `true` if the recovery has
+    /// ended with this call.
     #[cold]
-    pub(in crate::engine) fn finish(&mut self, applied: Index, requests: &mut PendingRequests) -> bool {
+    pub(in crate::engine) fn finish(
+        &mut self,
+        applied: Index,
+        requests: &mut PendingRequests,
+    ) -> bool {
         let is_done = |under_way: &mut UnderWay| {
             under_way.report.as_ref().is_some_and(|report| report.revision <= applied.0)
         };
-        let Some(UnderWay { asker, report, .. }) = self.under_way.take_if(is_done) else { return false };
+        let Some(UnderWay { asker, report, .. }) = self.under_way.take_if(is_done) else {
+            return false;
+        };
         if let (Some(asker), Some(report)) = (asker, report) {
             requests.answer(asker, Answer::Recovered(Ok(report)));
         }
@@ -101,7 +116,11 @@ impl Recovery {
     }
 
     /// Ends the recovery with an error. Returns `false` if there was none.
-    pub(in crate::engine) fn close(&mut self, why: impl Into<Error>, requests: &mut PendingRequests) -> bool {
+    pub(in crate::engine) fn close(
+        &mut self,
+        why: impl Into<Error>,
+        requests: &mut PendingRequests,
+    ) -> bool {
         let Some(under_way) = self.under_way.take() else { return false };
         if let Some(asker) = under_way.asker {
             requests.answer(asker, Answer::Recovered(Err(why.into())));
@@ -127,7 +146,8 @@ impl Recovery {
 }
 
 impl Engine {
-    /// Starts a recovery: from the files if they are damaged, and otherwise from the state and the log in memory.
+    /// Starts a recovery: from the files if they are damaged, and otherwise from the state and the
+    /// log in memory.
     pub(in crate::engine) fn recover(&mut self, asker: Asker, deadline: Instant) {
         if let Phase::Damaged(_, next_incarnation) = &mut self.phase {
             if self.recovery.recoverer.is_some() {
@@ -141,8 +161,9 @@ impl Engine {
             self.observer.abandon_feed(parts!(self));
             return self.transport.close_all(&CloseReason::Starting);
         }
-        let recovered = check_may_recover(self)
-            .and_then(|()| snapshot_of_whole_log(&self.own, &self.raft, &self.state.kv, self.recovery.date));
+        let recovered = check_may_recover(self).and_then(|()| {
+            snapshot_of_whole_log(&self.own, &self.raft, &self.state.kv, self.recovery.date)
+        });
         let (snapshot, report) = match recovered {
             Ok(recovered) => recovered,
             Err(refusal) => return self.requests.refuse(asker, &Request::Recover, refusal),
@@ -151,14 +172,21 @@ impl Engine {
         self.transport.close_all(&CloseReason::Starting);
         self.deliver_all();
         // These requests were for the previous cluster.
-        let why = "this node was recovered alone, and the request was for its former cluster".into();
+        let why =
+            "this node was recovered alone, and the request was for its former cluster".into();
         self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
         self.recovery.begin(asker, deadline, Some(report));
         self.install(snapshot);
     }
 
     /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
-    pub(in crate::engine) fn restore(&mut self, asker: Asker, backup: Backup, above: u64, deadline: Instant) {
+    pub(in crate::engine) fn restore(
+        &mut self,
+        asker: Asker,
+        backup: Backup,
+        above: u64,
+        deadline: Instant,
+    ) {
         let is_new = !self.phase.is_opening()
             && !self.raft.is_bootstrapped()
             && !self.recovery.is_under_way()
@@ -200,7 +228,9 @@ impl Engine {
         match self.recovery.disk_done(op, result) {
             Ok(false) => {}
             Ok(true) => self.restart_damaged(Opening::resumed),
-            Err(NoRecovery::Storage(fault @ StorageFault::Failed { .. })) => self.halt(Fault::Storage(fault)),
+            Err(NoRecovery::Storage(fault @ StorageFault::Failed { .. })) => {
+                self.halt(Fault::Storage(fault))
+            }
             Err(why) => {
                 self.recovery.close(refusal_for_damaged_files(why), &mut self.requests);
                 self.transport.set_ready(self.own.incarnation);
@@ -208,7 +238,8 @@ impl Engine {
         }
     }
 
-    /// Finishes a recovery before the election timer runs. Otherwise the node would become leader and step down in the same turn.
+    /// Finishes a recovery before the election timer runs. Otherwise the node would become leader
+    /// and step down in the same turn.
     #[inline]
     pub(in crate::engine) fn finish_recovery_before_election(&mut self) {
         if is(Mutant::RecoveredStepsDown) {
@@ -220,18 +251,21 @@ impl Engine {
     /// Links to other nodes again once the recovered state has replaced the log.
     #[inline]
     pub(in crate::engine) fn finish_recovery(&mut self) {
-        if self.recovery.is_under_way() && self.recovery.finish(self.state.kv.applied(), &mut self.requests) {
+        if self.recovery.is_under_way()
+            && self.recovery.finish(self.state.kv.applied(), &mut self.requests)
+        {
             self.transport.set_ready(self.own.incarnation);
             self.raft.continue_alone();
         }
     }
 
-    /// Ends a recovery that has no room on the disk. The node is unchanged and links to the others again.
-    /// It does not retry by itself: once there is room, the others may be back, and then recovering alone
-    /// would be wrong.
+    /// Ends a recovery that has no room on the disk. The node is unchanged and links to the others
+    /// again. It does not retry by itself: once there is room, the others may be back, and then
+    /// recovering alone would be wrong.
     pub(in crate::engine) fn cancel_recovery_without_room(&mut self) {
-        let was_under_way =
-            self.recovery.close(nothing_to_recover(&NoRecovery::Full.to_string()), &mut self.requests);
+        let was_under_way = self
+            .recovery
+            .close(nothing_to_recover(&NoRecovery::Full.to_string()), &mut self.requests);
         if was_under_way {
             self.snapshots.cancel_install();
             self.transport.set_ready(self.own.incarnation);
@@ -239,7 +273,8 @@ impl Engine {
     }
 }
 
-/// Returns a new cluster id. It is unique, because it depends on the random boot id and the end of the log.
+/// Returns a new cluster id. It is unique, because it depends on the random boot id and the end of
+/// the log.
 fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
     let last = u128::from(raft.log().last().index.0);
     let inputs = [own.boot, own.incarnation.0, last].map(u128::to_le_bytes);
@@ -271,8 +306,8 @@ fn snapshot_of_whole_log(
     let held = Snapshot { last, genesis: previous.clone(), configuration: last, machine };
     let next = held.alone(&own.id, own.incarnation, cluster, Succession::Recovery(date));
     // Only a faulty leader can have sent such an index.
-    let next =
-        next.ok_or_else(|| nothing_to_recover("its log has come to the last revision that there is"))?;
+    let next = next
+        .ok_or_else(|| nothing_to_recover("its log has come to the last revision that there is"))?;
     let report = Report {
         node: own.id.clone(),
         former: previous.cluster,
@@ -308,8 +343,9 @@ fn snapshot_of_backup(
     let next = held
         .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
         .filter(|next| next.last.index <= Index::MAX_VALID);
-    let next =
-        next.ok_or_else(|| nothing_to_recover("there are no revisions left above those of the backup"))?;
+    let next = next.ok_or_else(|| {
+        nothing_to_recover("there are no revisions left above those of the backup")
+    })?;
     let report = Report {
         node: own.id.clone(),
         former: previous,
@@ -343,7 +379,9 @@ fn check_may_recover(engine: &Engine) -> Result<(), Refusal> {
         return Err(nothing_to_recover(&alloc::format!("{leader} leads, so there is a quorum")));
     }
     if engine.snapshots.is_installing() {
-        return Err(nothing_to_recover("a state that a leader has sent is not kept yet; try again"));
+        return Err(nothing_to_recover(
+            "a state that a leader has sent is not kept yet; try again",
+        ));
     }
     if let Some(member) = engine.observer.uplink().and_then(Uplink::node) {
         return Err(nothing_to_recover(&alloc::format!(

@@ -1,6 +1,8 @@
-//! Resets a node within its process: its files are quarantined, and it starts again with a new incarnation and an empty log.
+//! Resets a node within its process: its files are quarantined, and it starts again with a new
+//! incarnation and an empty log.
 //!
-//! That happens to a node with damaged files (`disk/damaged.rs` has the rules), and to a replica whose cluster is gone.
+//! That happens to a node with damaged files (`disk/damaged.rs` has the rules), and to a replica
+//! whose cluster is gone.
 
 use alloc::boxed::Box;
 
@@ -18,7 +20,9 @@ use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::snapshot::Snapshots;
 use crate::store::{Opening, Origin};
-use crate::types::{CloseReason, ClusterId, Damage, Fault, Incarnation, Refusal, StorageFault, StorageKind};
+use crate::types::{
+    CloseReason, ClusterId, Damage, Fault, Incarnation, Refusal, StorageFault, StorageKind,
+};
 
 impl Engine {
     /// Returns the settings of a node with discovery.
@@ -59,10 +63,12 @@ impl Engine {
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
         parts!(self).report_decision(
-            "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
+            "sets its data aside, since its cluster is gone and the name leads to a recovered one"
+                .into(),
         );
         self.observer.leave_observed_cluster(parts!(self));
-        self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
+        self.snapshots
+            .close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
         let prng = self.transport.fork_prng();
         self.restart(Box::new(NextIncarnation { settings, prng }), Opening::reset);
         self.transport.forget_cluster();
@@ -84,9 +90,14 @@ impl Engine {
         self.restart(next_incarnation, open);
     }
 
-    /// Restarts the node within this process, with a new boot id. `open` either resets the directory, or opens what a recovery has
-    /// left there. Its second argument is the number of the next disk operation.
-    fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
+    /// Restarts the node within this process, with a new boot id. `open` either resets the
+    /// directory, or opens what a recovery has left there. Its second argument is the number of the
+    /// next disk operation.
+    fn restart(
+        &mut self,
+        mut next_incarnation: Box<NextIncarnation>,
+        open: fn(Origin, u64) -> Opening,
+    ) {
         let NextIncarnation { settings, prng } = &mut *next_incarnation;
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
         let origin = new_storage_identity(settings, incarnation, prng);

@@ -1,4 +1,5 @@
-//! Writes snapshots, and installs the snapshots that replace the state: from a leader, from an observer's member, or from a recovery.
+//! Writes snapshots, and installs the snapshots that replace the state: from a leader, from an
+//! observer's member, or from a recovery.
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
@@ -8,8 +9,8 @@ use crate::mutants::{Mutant, is};
 use crate::types::{CloseReason, Owner};
 
 impl Engine {
-    /// Handles messages about snapshots. An error means that the sender of the last message violated the
-    /// protocol.
+    /// Handles messages about snapshots. An error means that the sender of the last message
+    /// violated the protocol.
     #[cold]
     pub(in crate::engine) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
         for message in self.raft.take_snapshot_messages() {
@@ -47,14 +48,19 @@ impl Engine {
 
     /// Installs a snapshot that this node has made itself, once it is durable.
     pub(super) fn install(&mut self, snapshot: Snapshot) {
-        let is_replaced =
-            self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
+        let is_replaced = self.snapshots.install(
+            snapshot,
+            &mut self.raft,
+            &mut self.state.kv,
+            &mut self.requests,
+        );
         if is_replaced {
             self.on_state_replaced();
         }
     }
 
-    /// Continues to write snapshots to the disk, installs one that has become durable, and compacts the log.
+    /// Continues to write snapshots to the disk, installs one that has become durable, and compacts
+    /// the log.
     pub(in crate::engine) fn write_snapshots(&mut self) {
         if let Some(volume) = self.disk.volume {
             self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
@@ -62,11 +68,17 @@ impl Engine {
         if self.snapshots.abandon_if_no_room(&self.raft) {
             self.cancel_recovery_without_room();
         }
-        let is_replaced = self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests);
+        let is_replaced =
+            self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests);
         if is_replaced {
             self.on_state_replaced();
         }
-        self.snapshots.finish(self.feeds.has_transfers(), &mut self.raft, &self.state.kv, &mut self.requests);
+        self.snapshots.finish(
+            self.feeds.has_transfers(),
+            &mut self.raft,
+            &self.state.kv,
+            &mut self.requests,
+        );
     }
 
     /// Updates the other parts after a snapshot has replaced the state.
@@ -82,13 +94,17 @@ impl Engine {
         self.report_resync();
     }
 
-    /// Answers the pending writes of this process whose results are in the installed snapshot. Their entries are never applied here.
+    /// Answers the pending writes of this process whose results are in the installed snapshot.
+    /// Their entries are never applied here.
     fn answer_writes_in_snapshot(&mut self) {
         if is(Mutant::AbsorbedWritesForgotten) {
             return;
         }
-        let owner =
-            Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
+        let owner = Owner {
+            node: self.own.id.clone(),
+            incarnation: self.own.incarnation,
+            boot: self.own.boot,
+        };
         self.requests.absorbed(&self.state.kv, &owner);
     }
 }

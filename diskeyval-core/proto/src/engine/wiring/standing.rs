@@ -1,5 +1,6 @@
-//! The status of a node, and the reason why it cannot serve requests. The *standing* is the state of a node as operators see it,
-//! a *part* is the role of a member, and a *seat* is a member's id together with its admitted incarnation.
+//! The status of a node, and the reason why it cannot serve requests. The *standing* is the state
+//! of a node as operators see it, a *part* is the role of a member, and a *seat* is a member's id
+//! together with its admitted incarnation.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -15,8 +16,8 @@ use crate::small::SmallSort;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Activity, Configuration, Latencies, MemberRole, MemberStatus, Membership, NodeId, RaftRole, Refusal,
-    SlowDisks, Standing, Status, StorageKind,
+    Activity, Configuration, Latencies, MemberRole, MemberStatus, Membership, NodeId, RaftRole,
+    Refusal, SlowDisks, Standing, Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -60,8 +61,9 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         ),
         ..Activity::default()
     };
-    let mut observers =
-        reported.as_ref().map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
+    let mut observers = reported
+        .as_ref()
+        .map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
     observers.retain(|observer| {
         !members
             .iter()
@@ -90,7 +92,12 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         state_bytes: engine.state.kv.bytes(),
         model_bytes: engine.model_bytes(),
         memory: engine.state.memory.usage,
-        released_index: engine.raft.log().base().index.min(engine.raft.store().durable_snapshot().index),
+        released_index: engine
+            .raft
+            .log()
+            .base()
+            .index
+            .min(engine.raft.store().durable_snapshot().index),
         log_bytes: engine.raft.log().stored_bytes(),
         log_limit: engine.settings.limits.log_bytes,
         level: engine.raft.log().level().number(),
@@ -108,7 +115,8 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
     }
 }
 
-/// Changes a status so that the `health` of a remote client is true. A client of any release reports the obstacles as problems.
+/// Changes a status so that the `health` of a remote client is true. A client of any release
+/// reports the obstacles as problems.
 pub(in crate::engine) fn adapt_for_client(engine: &Engine, status: &mut Status) {
     let mut obstacles = Vec::new();
     if engine.is_handing_over() {
@@ -136,7 +144,8 @@ fn own_trouble(engine: &Engine, slow_disks: &SlowDisks) -> Option<String> {
         .or_else(|| shortage(engine))
 }
 
-/// Returns the members that slow down or limit the cluster, each with a description. `reported` is the status of an observer's member.
+/// Returns the members that slow down or limit the cluster, each with a description. `reported` is
+/// the status of an observer's member.
 fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
     // A client, and so an observer, gets this list as the trouble of its node.
     let reported = reported.and_then(|status| {
@@ -154,7 +163,8 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
         .collect()
 }
 
-/// Returns the members as an observer sees them: it has one link, and knows the rest from what the linked member has `reported`.
+/// Returns the members as an observer sees them: it has one link, and knows the rest from what the
+/// linked member has `reported`.
 fn as_observed(
     engine: &Engine,
     mut members: Vec<MemberStatus>,
@@ -165,7 +175,8 @@ fn as_observed(
     for member in members.iter_mut().filter(|member| member.node_id != engine.own.id) {
         member.linked = linked_member == Some(&member.node_id);
         member.trouble = None;
-        let Some(known) = reported.iter().find(|known| known.node_id == member.node_id).cloned() else {
+        let Some(known) = reported.iter().find(|known| known.node_id == member.node_id).cloned()
+        else {
             continue;
         };
         member.version = known.version;
@@ -179,7 +190,8 @@ fn as_observed(
     members
 }
 
-/// Describes what else the node lacks, or the elections that follow from a shortage that it cannot see.
+/// Describes what else the node lacks, or the elections that follow from a shortage that it cannot
+/// see.
 fn shortage(engine: &Engine) -> Option<String> {
     if !engine.phase.takes_part() {
         return None;
@@ -204,7 +216,8 @@ fn slow_disks(engine: &Engine) -> SlowDisks {
     engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leader_term)
 }
 
-/// Returns the status of this node and of each peer, ordered by id. `reported` is the status of an observer's member.
+/// Returns the status of this node and of each peer, ordered by id. `reported` is the status of an
+/// observer's member.
 fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberStatus> {
     let last = engine.raft.log().last();
     let configuration = engine.raft.configuration();
@@ -278,7 +291,9 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             disk_full: engine.raft.is_disk_full(peer.id),
             quota_bytes: engine.state.quota.of_peer(peer.id),
             matched: progress.map(|progress| progress.matched),
-            heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
+            heard: progress
+                .and_then(|progress| progress.last_contact)
+                .map(|at| engine.now.since(at)),
             round_trip: engine.distances.round_trip_to(peer.id),
             version: engine.peer_facts.version_of(peer.id),
             lag: lag(peer.id, part(configuration, peer.id)),
@@ -294,7 +309,12 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     if let Some(uplink) = engine.observer.uplink()
         && engine.facts().belonging() < Belonging::Expected
     {
-        return as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members));
+        return as_observed(
+            engine,
+            members,
+            uplink.node(),
+            reported.map_or(&[], |status| &status.members),
+        );
     }
     members
 }
@@ -304,7 +324,9 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
     match &engine.phase {
         Phase::Opening(_) => return Standing::Opening,
         Phase::Serving => {}
-        Phase::HandingOver(_) | Phase::Stopping { .. } | Phase::Stopped => return Standing::Stopping,
+        Phase::HandingOver(_) | Phase::Stopping { .. } | Phase::Stopped => {
+            return Standing::Stopping;
+        }
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
@@ -352,23 +374,25 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
                 "ready to bootstrap the cluster; waiting for a majority{missing}"
             ))
         }
-        BootstrapStatus::Wait(why) | BootstrapStatus::NeedsInit(why) | BootstrapStatus::Disagreement(why) => {
-            Standing::Founding(why)
-        }
-        BootstrapStatus::Exists(by) => {
-            Standing::Waiting(alloc::format!("the cluster exists already (says {by}), and {NOT_ADMITTED}"))
-        }
+        BootstrapStatus::Wait(why)
+        | BootstrapStatus::NeedsInit(why)
+        | BootstrapStatus::Disagreement(why) => Standing::Founding(why),
+        BootstrapStatus::Exists(by) => Standing::Waiting(alloc::format!(
+            "the cluster exists already (says {by}), and {NOT_ADMITTED}"
+        )),
     }
 }
 
 /// Returns the standing of an admitted member.
 fn as_member(engine: &Engine) -> Standing {
-    let is_voter = engine.raft.configuration().is_admitted_voter(&engine.own.id, engine.own.incarnation);
+    let is_voter =
+        engine.raft.configuration().is_admitted_voter(&engine.own.id, engine.own.incarnation);
     if is_voter { Standing::Member } else { Standing::Learner }
 }
 
-/// Returns `true` for a restarted voter that finds no leader. It cannot apply its admission before there is one, and what it lacks is a
-/// majority. Beside a leader, the stored log does not count, since the node would be healthy while it catches up.
+/// Returns `true` for a restarted voter that finds no leader. It cannot apply its admission before
+/// there is one, and what it lacks is a majority. Beside a leader, the stored log does not count,
+/// since the node would be healthy while it catches up.
 fn is_seated_candidate(engine: &Engine) -> bool {
     matches!(engine.raft.role(), RaftRole::PreCandidate | RaftRole::Candidate)
         && engine.facts().belonging() == Belonging::Seated
@@ -380,10 +404,14 @@ fn is_seated_candidate(engine: &Engine) -> bool {
 /// Returns the reason why an expired request could not be served.
 pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
     match standing(engine) {
-        Standing::Opening if engine.phase.lacks_room() => Refusal::NotAdmitted { why: NO_ROOM.into() },
+        Standing::Opening if engine.phase.lacks_room() => {
+            Refusal::NotAdmitted { why: NO_ROOM.into() }
+        }
         Standing::Opening => Refusal::NotAdmitted { why: "it still reads what it has kept".into() },
         Standing::Founding(why) => Refusal::NoQuorum { why },
-        Standing::Waiting(why) if engine.observer.uplink().is_some() && engine.serves_its_state() => {
+        Standing::Waiting(why)
+            if engine.observer.uplink().is_some() && engine.serves_its_state() =>
+        {
             Refusal::NoQuorum { why }
         }
         Standing::Observer => Refusal::NoQuorum {
@@ -452,8 +480,8 @@ fn is_refused_admission(engine: &Engine) -> bool {
             !members.can_do_without(&engine.own.id)
                 && bound.is_some_and(|bound| bound != engine.own.incarnation)
         }
-        // A leader admits the nodes that link to it. If there is a bootstrapped cluster, but no leader has
-        // contacted this node for an election timeout, then none will admit it.
+        // A leader admits the nodes that link to it. If there is a bootstrapped cluster, but no
+        // leader has contacted this node for an election timeout, then none will admit it.
         Configuration::ByName(_) => {
             engine.transport.peers().any(|peer| matches!(peer.state, PeerState::InCluster(_)))
                 && engine.raft.leader().is_none()
@@ -469,7 +497,9 @@ fn troubles(engine: &Engine) -> (Vec<String>, usize) {
     let count = members.len();
     let troubles = members
         .into_iter()
-        .filter_map(|member| member.trouble.map(|trouble| alloc::format!("{}: {trouble}", member.node_id)))
+        .filter_map(|member| {
+            member.trouble.map(|trouble| alloc::format!("{}: {trouble}", member.node_id))
+        })
         .collect();
     (troubles, count)
 }
@@ -479,27 +509,31 @@ const NO_ROOM: &str =
     "there is no room on the disk for this node to start: make some, and it goes on by itself";
 
 /// The status of a node whose seat belongs to another incarnation.
-const OTHER_INCARNATION: &str = "this node lost its data and is not admitted yet. The leader admits it once it has caught up, the previous \
-    process with its id is silent, and a majority of the other members responds";
+const OTHER_INCARNATION: &str = "this node lost its data and is not admitted yet. The leader \
+                                 admits it once it has caught up, the previous process with its \
+                                 id is silent, and a majority of the other members responds";
 
-/// The status of a node whose seat belongs to another incarnation, if the other members are no majority.
-const TOO_FEW: &str = "this node lost its data, and a cluster of one or two has no majority without it that could admit it: recover \
-    the other node (`recover`), or restore a backup";
+/// The status of a node whose seat belongs to another incarnation, if the other members are no
+/// majority.
+const TOO_FEW: &str = "this node lost its data, and a cluster of one or two has no majority \
+                       without it that could admit it: recover the other node (`recover`), or \
+                       restore a backup";
 
 /// The status of a node that was reset and has no log yet.
-const RESET: &str = "this node was reset after a file was corrupted; it waits for the leader to send it the data and to admit it";
+const RESET: &str = "this node was reset after a file was corrupted; it waits for the leader to \
+                     send it the data and to admit it";
 
 /// The status of a removed node.
 const REMOVED: &str =
     "this node was removed from its cluster; add it again (`add ID`, at a member), or stop it";
 
 /// The status of a node that wants to join a cluster, but is no member.
-const NOT_A_MEMBER: &str =
-    "this node is no member of the cluster; add it as a learner (`add ID=HOST:PORT`, at any member)";
+const NOT_A_MEMBER: &str = "this node is no member of the cluster; add it as a learner (`add \
+                            ID=HOST:PORT`, at any member)";
 
 /// The status of a node that has contacted a bootstrapped cluster, but has no log yet.
-const NOT_ADMITTED: &str = "no leader has admitted this node yet: that takes a leader with a majority without this node, and no other \
-    process with its id";
+const NOT_ADMITTED: &str = "no leader has admitted this node yet: that takes a leader with a \
+                            majority without this node, and no other process with its id";
 
 /// Returns why there is no answer from a majority, with the problems of the members.
 fn describe_missing_quorum(
@@ -522,12 +556,15 @@ fn describe_missing_quorum(
     text
 }
 
-/// Returns the nodes with full disks as text; empty if there are none. A node that lacks file descriptors reports the same to its peers.
+/// Returns the nodes with full disks as text; empty if there are none. A node that lacks file
+/// descriptors reports the same to its peers.
 fn describe_full_disks(full: &[NodeId]) -> String {
     match full {
         [] => String::new(),
         [one] => {
-            alloc::format!("the disk of {one} is full, unless its log says that too many files are open")
+            alloc::format!(
+                "the disk of {one} is full, unless its log says that too many files are open"
+            )
         }
         more => {
             let names: Vec<String> = more.iter().map(ToString::to_string).collect();

@@ -21,8 +21,8 @@ fn one_status_explains_a_missing_leader() {
                 loses(all, 2, 3, SILENT);
                 only(all, 2);
             },
-            "no leader: 1 of 3 members within reach of node-2, and 2 are needed (node-1: connection refused; \
-             node-3: no answer)",
+            "no leader: 1 of 3 members within reach of node-2, and 2 are needed (node-1: \
+             connection refused; node-3: no answer)",
         ),
         (
             |all| {
@@ -31,8 +31,9 @@ fn one_status_explains_a_missing_leader() {
                 all[1].role = RaftRole::PreCandidate;
                 only(all, 2);
             },
-            "no leader: 2 of 3 members within reach of node-2 (node-1: connection refused); node-2 reaches a \
-             majority, so an election is due; node-2 asks whether it would be elected after term 7",
+            "no leader: 2 of 3 members within reach of node-2 (node-1: connection refused); \
+             node-2 reaches a majority, so an election is due; node-2 asks whether it would be \
+             elected after term 7",
         ),
         (
             |all| {
@@ -42,9 +43,9 @@ fn one_status_explains_a_missing_leader() {
                 all[1].members[2].seat = None;
                 only(all, 2);
             },
-            "no leader: 1 of 3 members within reach of node-2, and 2 are needed (node-1: it restarted \
-             without its memory; node-3: it is not admitted yet); node-2 stands for election in term 7; \
-             node-3 is not admitted yet",
+            "no leader: 1 of 3 members within reach of node-2, and 2 are needed (node-1: it \
+             restarted without its memory; node-3: it is not admitted yet); node-2 stands for \
+             election in term 7; node-3 is not admitted yet",
         ),
         (
             |all| {
@@ -53,9 +54,9 @@ fn one_status_explains_a_missing_leader() {
                 all[0].last_index = Index(104);
                 only(all, 1);
             },
-            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed \
-             (node-2: connection refused; node-3: connection refused); the log of node-1 goes up to 104, and \
-             is committed up to 100",
+            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 \
+             are needed (node-2: connection refused; node-3: connection refused); the log of \
+             node-1 goes up to 104, and is committed up to 100",
         ),
         (
             |all| {
@@ -64,16 +65,17 @@ fn one_status_explains_a_missing_leader() {
                 all[0].members[2].matched = Some(Index(60));
                 only(all, 1);
             },
-            "there is a leader, node-1, in term 7; node-1 receives nothing from node-3 (connection refused, \
-             for 4.2 s); node-3 is 40 entries behind: it has the log up to 60, and 100 is committed",
+            "there is a leader, node-1, in term 7; node-1 receives nothing from node-3 \
+             (connection refused, for 4.2 s); node-3 is 40 entries behind: it has the log up to \
+             60, and 100 is committed",
         ),
         (
             |all| {
                 all[0].members[1].heard = Some(Duration::from_secs(12));
                 only(all, 1);
             },
-            "there is a leader, node-1, in term 7; node-2 has a link to node-1, and has not answered it for \
-             12.0 s",
+            "there is a leader, node-1, in term 7; node-2 has a link to node-1, and has not \
+             answered it for 12.0 s",
         ),
         (
             |all| {
@@ -127,7 +129,8 @@ fn a_node_that_is_not_admitted_says_why() {
                 unfounded(all);
                 only(all, 2);
             },
-            "no leader: node-2 waits for the bootstrap: the cluster is not bootstrapped yet; waiting for X",
+            "no leader: node-2 waits for the bootstrap: the cluster is not bootstrapped yet; \
+             waiting for X",
         ),
     ]);
 }

@@ -8,7 +8,10 @@ use crate::explain::problems::{problems, tolerated_failures};
 use crate::types::{DiscoveryStatus, StatusSupplement};
 
 fn listed(status: &Status) -> Vec<String> {
-    problems(status).iter().map(|problem| format!("{}: {}", problem.kind.name(), problem.text)).collect()
+    problems(status)
+        .iter()
+        .map(|problem| format!("{}: {}", problem.kind.name(), problem.text))
+        .collect()
 }
 
 fn kinds(status: &Status) -> Vec<&'static str> {
@@ -45,7 +48,11 @@ fn disconnect(status: &mut Status, place: usize) {
 }
 
 fn place(status: &mut Status, zones: &[&str]) {
-    status.members.iter_mut().zip(zones).for_each(|(member, zone)| member.zone = Some((*zone).into()));
+    status
+        .members
+        .iter_mut()
+        .zip(zones)
+        .for_each(|(member, zone)| member.zone = Some((*zone).into()));
 }
 
 /// Returns a fourth replica that serves through the second node.
@@ -63,9 +70,13 @@ fn observer() -> Status {
 fn two_clusters_and_other_obstacles_are_listed_once() {
     let mut status = discovering(2);
     assert_eq!(listed(&status), [""; 0]);
-    discovery(&mut status).obstacles = vec!["the name does not resolve".into(), "there are two".into()];
+    discovery(&mut status).obstacles =
+        vec!["the name does not resolve".into(), "there are two".into()];
     discovery(&mut status).other_cluster = Some("there are two".into());
-    assert_eq!(listed(&status), ["two_clusters: there are two", "discovery: the name does not resolve"]);
+    assert_eq!(
+        listed(&status),
+        ["two_clusters: there are two", "discovery: the name does not resolve"]
+    );
     assert_eq!(
         explain(&[Status { discovery: status.discovery.clone(), ..node(1) }, status]).to_string(),
         "there is a leader, node-1, in term 7; there are two; the name does not resolve"
@@ -87,14 +98,21 @@ fn a_replica_that_waits_gives_its_reason_once() {
     );
     assert_eq!(tolerated_failures(&status), None);
     disconnect(&mut status, 2);
-    assert!(listed(&status)[1].ends_with("replicas (node-3: connection refused)"), "{:?}", listed(&status));
+    assert!(
+        listed(&status)[1].ends_with("replicas (node-3: connection refused)"),
+        "{:?}",
+        listed(&status)
+    );
 }
 
 #[test]
 fn too_few_voters_are_a_problem_only_with_discovery() {
     let mut status = discovering(2);
     status.members[2].part = MemberRole::Learner;
-    assert_eq!(listed(&status), ["too_few_voters: the cluster has 2 of 3 voters: start more replicas"]);
+    assert_eq!(
+        listed(&status),
+        ["too_few_voters: the cluster has 2 of 3 voters: start more replicas"]
+    );
     assert_eq!(tolerated_failures(&status), Some(0));
     assert_eq!(listed(&Status { discovery: None, ..status.clone() }), [""; 0]);
     status.members[2].part = MemberRole::Incoming;
@@ -114,7 +132,11 @@ fn a_majority_in_one_zone_is_a_problem_if_the_members_have_another_zone() {
         let mut status = discovering(2);
         add_member(&mut status, "node-4", MemberRole::Learner);
         place(&mut status, zones);
-        assert_eq!(kinds(&status), Vec::from_iter(is_problem.then_some("majority_in_zone")), "{zones:?}");
+        assert_eq!(
+            kinds(&status),
+            Vec::from_iter(is_problem.then_some("majority_in_zone")),
+            "{zones:?}"
+        );
     }
     let mut status = discovering(1);
     place(&mut status, &["a", "b", "a"]);
@@ -137,8 +159,8 @@ fn a_majority_on_one_machine_is_a_problem_if_the_members_have_another_machine() 
         assert_eq!(on(machines), [""; 0], "{machines:?}");
     }
     assert_eq!(on(&["a", "a", "a", "b"]).len(), 1);
-    let expected = "majority_on_machine: the machine a has 2 of 3 voters (node-1, node-3), so its loss would \
-                    stop the cluster: the voters need three machines or more";
+    let expected = "majority_on_machine: the machine a has 2 of 3 voters (node-1, node-3), so its \
+                    loss would stop the cluster: the voters need three machines or more";
     assert_eq!(on(&["a", "b", "a"]), [expected]);
 }
 
@@ -147,8 +169,8 @@ fn a_hung_disk_is_listed_beside_another_trouble() {
     let mut status = node(2);
     status.latencies.slow.election_timeout = Duration::from_millis(300);
     status.latencies.slow.fsync = Some(Duration::from_secs(12));
-    let hangs = "slow_disk: node-2: an fsync takes 12000 ms on the disk of this node, which hangs: check the \
-                 disk, or move this node to another machine";
+    let hangs = "slow_disk: node-2: an fsync takes 12000 ms on the disk of this node, which \
+                 hangs: check the disk, or move this node to another machine";
     status.trouble = status.latencies.slow.trouble();
     assert_eq!(listed(&status), [hangs]);
     status.trouble = Some("memory is short".into());
@@ -193,8 +215,9 @@ fn the_leader_lists_a_learner_that_is_down() {
 
 #[test]
 fn without_a_majority_the_voters_to_start_come_before_recovery() {
-    let remedy =
-        |status: &Status| problems(status)[0].text.rsplit_once("; ").expect("a remedy").1.to_string();
+    let remedy = |status: &Status| {
+        problems(status)[0].text.rsplit_once("; ").expect("a remedy").1.to_string()
+    };
     let mut status = discovering(2);
     status.leader = None;
     disconnect(&mut status, 0);
@@ -203,8 +226,8 @@ fn without_a_majority_the_voters_to_start_come_before_recovery() {
     assert_eq!(
         remedy(&status),
         "start as many replicas as before: 1 of the voters node-1 at 10.0.0.1:8050 and node-3 at \
-         10.0.0.3:8050 has to start with its data, and be reachable. Only if that is impossible, recover one \
-         node (`recover`)"
+         10.0.0.3:8050 has to start with its data, and be reachable. Only if that is impossible, \
+         recover one node (`recover`)"
     );
 
     // The voters come back without their data.
@@ -225,7 +248,9 @@ fn only_voters_that_work_count_for_the_tolerated_failures() {
         |status| status.latencies.slow.peers = vec![(id("node-2"), LONG)],
         |status| status.latencies.slow.fsync = Some(LONG),
         // The old voters are three, and the new ones five.
-        |status| status.members[3..].iter_mut().for_each(|member| member.part = MemberRole::Incoming),
+        |status| {
+            status.members[3..].iter_mut().for_each(|member| member.part = MemberRole::Incoming)
+        },
     ];
     let mut five = node(1);
     assert_eq!(tolerated_failures(&five), Some(1));
@@ -261,7 +286,10 @@ fn the_supplement_gives_a_client_the_problems_of_its_node() {
     status.latencies.slow.fsync = Some(LONG);
     let bytes = postcard::to_vec(&StatusSupplement::of(&status)).expect("bytes");
     let supplement: StatusSupplement = postcard::from_bytes(&bytes).expect("a supplement");
-    assert_eq!(kinds(&supplement.add_to(node(1))), ["two_clusters", "slow_disk", "majority_in_zone"]);
+    assert_eq!(
+        kinds(&supplement.add_to(node(1))),
+        ["two_clusters", "slow_disk", "majority_in_zone"]
+    );
 }
 
 #[test]
@@ -276,7 +304,8 @@ fn a_rotation_is_a_problem_once_it_stands_still_and_names_its_replicas() {
     status.observers.push(observer.into_observer(crate::NodeId::new("n-9").expect("an id")));
     assert_eq!(problems(&status), []);
     status.activity.are_secrets_settled = true;
-    let at_client = crate::transport::ClientReply::of_status(status.clone()).status().expect("a status");
+    let at_client =
+        crate::transport::ClientReply::of_status(status.clone()).status().expect("a status");
     assert!(problems(&at_client)[0].text.contains("since n-9 on web still trusts more"));
     status.observers[0].secrets.pop();
     assert_eq!(problems(&status), []);

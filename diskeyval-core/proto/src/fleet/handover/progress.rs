@@ -1,12 +1,12 @@
-//! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck one does
-//! not.
+//! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck
+//! one does not.
 //!
-//! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that
-//! it receives or stores in its first rounds is progress. A *setback* is a catch-up that breaks off. After
-//! several, a member has to get further than any before.
+//! A member catches up in rounds: each ends when it has what the leader had at the beginning.
+//! Everything that it receives or stores in its first rounds is progress. A *setback* is a catch-up
+//! that breaks off. After several, a member has to get further than any before.
 //!
-//! What a member still lacks is no measure of progress: under steady writes, that grows while a large state
-//! arrives.
+//! What a member still lacks is no measure of progress: under steady writes, that grows while a
+//! large state arrives.
 
 use core::time::Duration;
 
@@ -39,8 +39,8 @@ struct CatchUp {
     round_goal: Index,
     /// The number of completed rounds.
     rounds: u8,
-    /// The number of setbacks before this catch-up began. Catch-ups that break off side by side are one
-    /// setback.
+    /// The number of setbacks before this catch-up began. Catch-ups that break off side by side are
+    /// one setback.
     setbacks: usize,
 }
 
@@ -50,14 +50,15 @@ pub(crate) struct CatchUps {
     members: SmallMap<NodeId, CatchUp>,
     /// The number of setbacks so far.
     setbacks: usize,
-    /// The most that a member had stored when its catch-up broke off, as in [`ProgressSample::stored`].
+    /// The most that a member had stored when its catch-up broke off, as in
+    /// [`ProgressSample::stored`].
     furthest: (Index, u64),
 }
 
 impl CatchUps {
-    /// Records what the leader sees now, and returns `true` if a member has made progress since the last
-    /// call. `last` is the last entry of the leader. A lag that is shorter than `min_lag` does not count,
-    /// since every member has short lags.
+    /// Records what the leader sees now, and returns `true` if a member has made progress since the
+    /// last call. `last` is the last entry of the leader. A lag that is shorter than `min_lag` does
+    /// not count, since every member has short lags.
     pub(crate) fn advance(
         &mut self,
         seen: SmallMap<NodeId, ProgressSample>,
@@ -105,14 +106,17 @@ impl CatchUps {
 mod tests {
     use super::*;
 
-    /// Returns the last of 1000 steps with progress. Each has the number of the successor, its last entry,
-    /// its bytes and its reports.
+    /// Returns the last of 1000 steps with progress. Each has the number of the successor, its last
+    /// entry, its bytes and its reports.
     fn last_progress(at: fn(u32) -> [u32; 4]) -> Option<u32> {
         let mut all = CatchUps::default();
         let moves = |step: &u32| {
             let [id, entry, bytes, reports] = at(*step);
-            let seen =
-                ProgressSample { is_ready: false, stored: (Index(entry.into()), bytes.into()), reports };
+            let seen = ProgressSample {
+                is_ready: false,
+                stored: (Index(entry.into()), bytes.into()),
+                reports,
+            };
             let id = NodeId::new(&alloc::format!("n{id}")).expect("a name");
             all.advance(
                 SmallMap::from_iter([(id, seen)]),
@@ -136,8 +140,10 @@ mod tests {
 
     #[test]
     fn one_outage_of_many_successors_is_one_setback() {
-        let (mut all, ids) =
-            (CatchUps::default(), ["a", "b", "c", "d", "e"].map(|id| NodeId::new(id).expect("a name")));
+        let (mut all, ids) = (
+            CatchUps::default(),
+            ["a", "b", "c", "d", "e"].map(|id| NodeId::new(id).expect("a name")),
+        );
         let mut advance = |linked: usize, reports| {
             let seen = ids[..linked]
                 .iter()

@@ -5,13 +5,18 @@ const TENTH: Duration = Duration::from_millis(100);
 
 fn temporary(successor: Successor, rest: Rest) -> Situation {
     Situation {
-        temporary: Some(TemporaryVoter { successor, rest, all_voters_end: false, has_returned_voter: false }),
+        temporary: Some(TemporaryVoter {
+            successor,
+            rest,
+            all_voters_end: false,
+            has_returned_voter: false,
+        }),
         ..Situation::default()
     }
 }
 
-/// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of a second,
-/// and the run ends after 200 s. `situation` is `None` while the process stands still.
+/// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of
+/// a second, and the run ends after 200 s. `situation` is `None` while the process stands still.
 fn steps_of(
     mut handover: Handover,
     progress_until: u32,
@@ -23,7 +28,8 @@ fn steps_of(
         if tenth <= progress_until {
             handover.record_progress(now);
         }
-        while let Some(step) = situation(tenth).and_then(|situation| handover.step(now, situation)) {
+        while let Some(step) = situation(tenth).and_then(|situation| handover.step(now, situation))
+        {
             times.push(tenth);
             if matches!(step, Step::Stop(_)) {
                 return times;
@@ -96,8 +102,9 @@ fn a_voter_that_has_seen_all_voters_end_waits_for_the_second_successor() {
         has_returned_voter: false,
     };
     let all_end = Situation { temporary: Some(last), ..Situation::default() };
-    let situation =
-        |tenth| Some(if tenth < 90 { all_end } else { temporary(Successor::Silent, Rest::Minority) });
+    let situation = |tenth| {
+        Some(if tenth < 90 { all_end } else { temporary(Successor::Silent, Rest::Minority) })
+    };
     assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 500, 600]);
 }
 
@@ -109,10 +116,17 @@ fn a_voter_that_starts_again_is_no_successor() {
         all_voters_end: true,
         has_returned_voter: false,
     };
-    let returned =
-        TemporaryVoter { rest: Rest::Minority, all_voters_end: false, has_returned_voter: true, ..last };
+    let returned = TemporaryVoter {
+        rest: Rest::Minority,
+        all_voters_end: false,
+        has_returned_voter: true,
+        ..last
+    };
     let situation = |tenth| {
-        Some(Situation { temporary: Some(if tenth < 20 { last } else { returned }), ..Situation::default() })
+        Some(Situation {
+            temporary: Some(if tenth < 20 { last } else { returned }),
+            ..Situation::default()
+        })
     };
     assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 50, 600]);
 }
@@ -136,7 +150,10 @@ fn the_quiet_begins_when_the_last_successor_goes() {
 #[test]
 fn a_voter_that_leaves_waits_for_no_successor() {
     let leaving = Handover::new(Departure::Leave, Instant::ZERO, TENTH * 100, TENTH * 600);
-    assert_eq!(steps_of(leaving, 0, |_| Some(temporary(Successor::Linked, Rest::Majority))), [0, 50, 100]);
+    assert_eq!(
+        steps_of(leaving, 0, |_| Some(temporary(Successor::Linked, Rest::Majority))),
+        [0, 50, 100]
+    );
 }
 
 #[test]
@@ -174,7 +191,8 @@ fn a_silent_learner_stays_while_a_temporary_voter_ends_unless_its_place_is_neede
 
 #[test]
 fn only_a_lasting_voter_beside_a_lasting_majority_stops_with_its_vote() {
-    let voters = Voters { wanted: 3, present: 3, lasting_and_staying: 2, may_have_successor: false };
+    let voters =
+        Voters { wanted: 3, present: 3, lasting_and_staying: 2, may_have_successor: false };
     assert!(voters.can_spare(Departure::End, false));
     assert!(!voters.can_spare(Departure::End, true) && !voters.can_spare(Departure::Leave, false));
     for other in [

@@ -18,10 +18,12 @@ fn only_an_unlisted_replica_that_may_not_found_reports_its_address() {
     let mut replicas = listing(1);
     replicas.names.own_address = Some(address(9));
     answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
-    let reports =
-        |(boot, state)| replicas.details(&probe(boot, state), at(0)).addresses.contains(&(address(9), 0));
+    let reports = |(boot, state)| {
+        replicas.details(&probe(boot, state), at(0)).addresses.contains(&(address(9), 0))
+    };
     assert_eq!(
-        [(2, ReplicaState::Waiting), (2, MEMBER), (2, ReplicaState::Blank), (1, MEMBER)].map(reports),
+        [(2, ReplicaState::Waiting), (2, MEMBER), (2, ReplicaState::Blank), (1, MEMBER)]
+            .map(reports),
         [true, true, false, false]
     );
 }
@@ -30,8 +32,9 @@ fn only_an_unlisted_replica_that_may_not_found_reports_its_address() {
 fn a_stored_address_is_dialled_only_if_it_is_listed_or_no_listed_one_answers() {
     let mut replicas = listing(1);
     replicas.set_addresses_from_log(vec![address(1), address(2)], at(0));
-    let dialled =
-        |replicas: &Replicas, second| [1, 2, 3].map(|nth| replicas.may_dial(&address(nth), at(second)));
+    let dialled = |replicas: &Replicas, second| {
+        [1, 2, 3].map(|nth| replicas.may_dial(&address(nth), at(second)))
+    };
     assert_eq!([dialled(&replicas, 0), dialled(&replicas, 3)], [[true, false, true], [true; 3]]);
     answer_with(&mut replicas, 0, &[]);
     assert_eq!(dialled(&replicas, 0), [true; 3]);

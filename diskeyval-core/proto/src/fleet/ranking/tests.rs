@@ -13,10 +13,10 @@ fn profile(marks: &str) -> Profile {
     }
 }
 
-/// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the machine.
-/// `%` is temporary, `*` is new, `^` has priority, `?` is silent, `#` is unfit, `<` lags, `~` is catching up,
-/// and `-` is absent. `.` is ending, `,` has just begun to end, `:` is overdue, and `!` is leaving. Newcomers
-/// follow a `|`.
+/// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the
+/// machine. `%` is temporary, `*` is new, `^` has priority, `?` is silent, `#` is unfit, `<` lags,
+/// `~` is catching up, and `-` is absent. `.` is ending, `,` has just begun to end, `:` is overdue,
+/// and `!` is leaving. Newcomers follow a `|`.
 pub(in crate::fleet) fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
     let observed = |(index, word): (usize, &str)| {
@@ -28,8 +28,12 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
             ('~', Health::Near),
             ('-', Health::Near),
         ];
-        let departures =
-            [('.', Departure::End), (',', Departure::End), (':', Departure::End), ('!', Departure::Leave)];
+        let departures = [
+            ('.', Departure::End),
+            (',', Departure::End),
+            (':', Departure::End),
+            ('!', Departure::Leave),
+        ];
         Observed {
             id: NodeId::new(id).expect("a letter"),
             is_voter: id.chars().all(char::is_uppercase),
@@ -38,7 +42,10 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
                 .iter()
                 .find(|(mark, _)| marks.contains(*mark))
                 .map_or(Health::Ready, |&(_, value)| value),
-            departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|&(_, value)| value),
+            departure: departures
+                .iter()
+                .find(|(mark, _)| marks.contains(*mark))
+                .map(|&(_, value)| value),
             keeps_vote: marks.contains(','),
             is_overdue: marks.contains(':'),
             is_absent: marks.contains('-'),
@@ -109,12 +116,18 @@ fn successors_are_ranked_by_proof_then_zone_then_priority() {
 #[test]
 fn the_leader_waits_for_a_better_successor_that_lags_for_a_moment() {
     let by_d = "replaces the voter C (it is ending) by d";
-    check(&[("A B C! d* e<", ""), ("A1 B2 C3! d1 e3<", ""), ("A B C! d e<", by_d), ("A B C! d* e~", by_d)]);
+    check(&[
+        ("A B C! d* e<", ""),
+        ("A1 B2 C3! d1 e3<", ""),
+        ("A B C! d e<", by_d),
+        ("A B C! d* e~", by_d),
+    ]);
 }
 
 #[test]
 fn a_new_leader_waits_for_the_answers_of_all_successors() {
-    let chooses = |members| Roles { has_new_leader: true, ..roles(members) }.next_change().is_some();
+    let chooses =
+        |members| Roles { has_new_leader: true, ..roles(members) }.next_change().is_some();
     assert_eq!(["A B C! d* e~", "A B C! d* e"].map(chooses), [false, true]);
 }
 
@@ -123,7 +136,11 @@ fn an_unfit_voter_stays_as_a_learner_and_a_silent_one_goes_first() {
     let choice = roles("A B C# d").next_change().expect("d is ready");
     assert_eq!(choice.decision, "replaces the voter C (its disk is full, or stores nothing) by d");
     assert_eq!(choice.demoted, [NodeId::new("C").expect("a letter")]);
-    check(&[("A B C#", ""), ("A B C d#", ""), ("A B# C? d", "replaces the voter C (it is silent) by d")]);
+    check(&[
+        ("A B C#", ""),
+        ("A B C d#", ""),
+        ("A B# C? d", "replaces the voter C (it is silent) by d"),
+    ]);
 }
 
 #[test]
@@ -153,8 +170,9 @@ fn machines_count_after_zones() {
 
 #[test]
 fn a_lasting_replica_takes_a_temporary_vote_once_it_has_caught_up() {
-    let choice =
-        Roles { is_calm: false, ..roles("A1 B2% C3 d1*") }.next_change().expect("it waits for no calm");
+    let choice = Roles { is_calm: false, ..roles("A1 B2% C3 d1*") }
+        .next_change()
+        .expect("it waits for no calm");
     assert_eq!(choice.decision, "moves the vote of B to d, whose directory lasts");
     check(&[
         ("A B% C d~", ""),

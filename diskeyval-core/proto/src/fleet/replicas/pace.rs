@@ -1,8 +1,8 @@
-//! When each address is probed. Only a few replicas need to know all others at once, so the probes of a fleet
-//! grow linearly.
+//! When each address is probed. Only a few replicas need to know all others at once, so the probes
+//! of a fleet grow linearly.
 //!
-//! A search that goes on slows down: handshakes are expensive, and overload may be the reason why nobody
-//! answers.
+//! A search that goes on slows down: handshakes are expensive, and overload may be the reason why
+//! nobody answers.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -14,8 +14,8 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
-/// The number of addresses at which a starting node looks for a cluster at once. A silent address counts for
-/// half an interval.
+/// The number of addresses at which a starting node looks for a cluster at once. A silent address
+/// counts for half an interval.
 const FIRST_PROBES: usize = 4;
 
 /// How much a node needs to know about the replicas to which it has no link.
@@ -24,10 +24,11 @@ pub(crate) enum Pace {
     /// Each address in each interval: it may found a cluster, or admits replicas.
     #[default]
     All,
-    /// As [`Calm`](Pace::Calm), and each address without an answer in each interval: it leads a full cluster.
+    /// As [`Calm`](Pace::Calm), and each address without an answer in each interval: it leads a
+    /// full cluster.
     Leading,
-    /// As [`Searching`](Pace::Searching), and each address without an answer in each interval: it is a member
-    /// that reaches no majority.
+    /// As [`Searching`](Pace::Searching), and each address without an answer in each interval: it
+    /// is a member that reaches no majority.
     Isolated,
     /// Four addresses in each interval: it looks for a member or a leader.
     Searching,
@@ -57,16 +58,16 @@ impl Schedule {
     }
 }
 
-/// Returns the sort key of an address for a process. The replicas of a fleet take the addresses in different
-/// orders.
+/// Returns the sort key of an address for a process. The replicas of a fleet take the addresses in
+/// different orders.
 pub(crate) fn order(address: &Address, boot: u128) -> u64 {
     let seed = u64::try_from(boot >> 64).unwrap_or(0);
     xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
 }
 
 impl Replicas {
-    /// Returns by which factor probes are repeated later than at first. It doubles every two intervals, until
-    /// all addresses together get four probes in an interval.
+    /// Returns by which factor probes are repeated later than at first. It doubles every two
+    /// intervals, until all addresses together get four probes in an interval.
     fn slowdown(&self, now: Instant) -> u32 {
         let max_factor = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
         if matches!(self.schedule.pace, Pace::All | Pace::Calm) || max_factor == 1 {
@@ -75,18 +76,21 @@ impl Replicas {
         if is(Mutant::SearchNeverSlows) {
             return 1;
         }
-        let doublings = now.since(self.schedule.since).as_millis() / (self.interval * 2).as_millis().max(1);
+        let doublings =
+            now.since(self.schedule.since).as_millis() / (self.interval * 2).as_millis().max(1);
         max_factor.min(1 << doublings.min(8))
     }
 
-    /// Restarts the search after a member has probed this node, unless an address has already answered as
-    /// part of that cluster. Addresses at which that member has answered otherwise are probed again.
+    /// Restarts the search after a member has probed this node, unless an address has already
+    /// answered as part of that cluster. Addresses at which that member has answered otherwise are
+    /// probed again.
     pub(crate) fn on_probe_from_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
         if self.answered().any(|(_, replica)| replica.probe.cluster() == Some(cluster)) {
             return;
         }
         let is_sender = |target: &&mut Target| {
-            target.pending.is_none() && target.answer.as_ref().is_ok_and(|replica| replica.id == *id)
+            target.pending.is_none()
+                && target.answer.as_ref().is_ok_and(|replica| replica.id == *id)
         };
         for target in self.targets.values_mut().filter(is_sender) {
             target.probed_at = None;
@@ -114,8 +118,8 @@ impl Replicas {
         (!self.targets.is_empty()).then_some(self.schedule.next_at)
     }
 
-    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that needs no
-    /// probe: this node, or a linked member.
+    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that
+    /// needs no probe: this node, or a linked member.
     pub(crate) fn begin_probes(
         &mut self,
         now: Instant,
@@ -134,15 +138,16 @@ impl Replicas {
                 || focus.contains(address)
                 || duplicates.contains(address)
         };
-        let is_looking =
-            *pace != Pace::Calm && self.answered().all(|(_, replica)| replica.probe.cluster().is_none());
+        let is_looking = *pace != Pace::Calm
+            && self.answered().all(|(_, replica)| replica.probe.cluster().is_none());
         let mut first_probes_left = if is_looking { FIRST_PROBES } else { 0 };
         let first_probe_timeout = self.interval / 2;
         let is_first_probe_open = |target: &&Target| {
-            target.ended_at.is_none() && target.probed_at.is_some_and(|at| now < at + first_probe_timeout)
+            target.ended_at.is_none()
+                && target.probed_at.is_some_and(|at| now < at + first_probe_timeout)
         };
-        first_probes_left =
-            first_probes_left.saturating_sub(self.targets.values().filter(is_first_probe_open).count());
+        first_probes_left = first_probes_left
+            .saturating_sub(self.targets.values().filter(is_first_probe_open).count());
         let repeat_after = self.interval * self.slowdown(now);
         let calm_gap = self.interval * 2;
         let gap = if matches!(pace, Pace::Searching | Pace::Isolated) {
@@ -156,7 +161,9 @@ impl Replicas {
         let mut idle: Vec<(&Address, &Target)> = self
             .targets
             .iter()
-            .filter(|(_, target)| (!target.is_known || is_wanted(target)) && target.pending.is_none())
+            .filter(|(_, target)| {
+                (!target.is_known || is_wanted(target)) && target.pending.is_none()
+            })
             .collect();
         idle.small_sort_by_cached_key(|(address, target)| (target.probed_at, order(address, boot)));
 
@@ -167,8 +174,11 @@ impl Replicas {
         for (address, target) in idle {
             // A leader needs fresh answers of the replicas that it could admit.
             let is_candidate = *pace == Pace::Leading && target.answer.is_ok();
-            let pause =
-                if is_candidate || duplicates.contains(address) { self.interval } else { repeat_after };
+            let pause = if is_candidate || duplicates.contains(address) {
+                self.interval
+            } else {
+                repeat_after
+            };
             let earliest = target.probed_at.map_or(now, |at| at + pause);
             let at = match target.probed_at {
                 _ if is_wanted(target) => now,
@@ -210,11 +220,16 @@ impl Replicas {
         probes
     }
 
-    /// Ends the probes that have timed out, and records which addresses need none. Returns the addresses
-    /// whose id answers as several processes.
-    fn refresh_targets(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
+    /// Ends the probes that have timed out, and records which addresses need none. Returns the
+    /// addresses whose id answers as several processes.
+    fn refresh_targets(
+        &mut self,
+        now: Instant,
+        is_known: impl Fn(&Replica) -> bool,
+    ) -> Vec<Address> {
         let has_duplicate_id = |replica: &Replica| {
-            self.answered().any(|(_, other)| other.id == replica.id && other.probe.boot != replica.probe.boot)
+            self.answered()
+                .any(|(_, other)| other.id == replica.id && other.probe.boot != replica.probe.boot)
         };
         let duplicates: Vec<Address> = self
             .answered()
@@ -232,7 +247,8 @@ impl Replicas {
                 target.ended_at = Some(now);
                 target.checked_at = target.probed_at;
             }
-            target.is_known = target.answer.as_ref().is_ok_and(&is_known) && !duplicates.contains(address);
+            target.is_known =
+                target.answer.as_ref().is_ok_and(&is_known) && !duplicates.contains(address);
             if target.is_known {
                 target.seen_at = now;
             }

@@ -18,30 +18,46 @@ pub(in crate::fleet) fn listing(count: usize) -> Replicas {
     replicas
 }
 
-pub(in crate::fleet) const MEMBER: ReplicaState = ReplicaState::InCluster { id: ClusterId(1), is_full: true };
+pub(in crate::fleet) const MEMBER: ReplicaState =
+    ReplicaState::InCluster { id: ClusterId(1), is_full: true };
 
 pub(in crate::fleet) fn probe(boot: u128, state: ReplicaState) -> Probe {
-    Probe { cluster_name: "c".into(), incarnation: Incarnation(1), boot, storage: StorageKind::Memory, state }
+    Probe {
+        cluster_name: "c".into(),
+        incarnation: Incarnation(1),
+        boot,
+        storage: StorageKind::Memory,
+        state,
+    }
 }
 
-/// Begins the probes that are due in a second. The address of each number is answered with an id and a probe,
-/// and others refuse.
-pub(in crate::fleet) fn answer_with(replicas: &mut Replicas, second: u32, running: &[(usize, &str, Probe)]) {
+/// Begins the probes that are due in a second. The address of each number is answered with an id
+/// and a probe, and others refuse.
+pub(in crate::fleet) fn answer_with(
+    replicas: &mut Replicas,
+    second: u32,
+    running: &[(usize, &str, Probe)],
+) {
     for (dial, to) in replicas.begin_probes(at(second), (7, &mut 0), |_| false) {
         let found = running.iter().find(|(nth, ..)| address(*nth) == to);
-        let answer = found
-            .map(|(_, id, said)| (NodeId::new(id).expect("a name"), said.clone(), Introduction::default()));
+        let answer = found.map(|(_, id, said)| {
+            (NodeId::new(id).expect("a name"), said.clone(), Introduction::default())
+        });
         replicas.end_probe(dial, answer.ok_or("refused".into()), at(second));
     }
 }
 
 fn answer(address: &Address) -> Result<(NodeId, Probe, Introduction), String> {
     let said = probe(1, MEMBER);
-    Ok((NodeId::new(&address.host().replace('.', "-")).expect("a name"), said, Introduction::default()))
+    Ok((
+        NodeId::new(&address.host().replace('.', "-")).expect("a name"),
+        said,
+        Introduction::default(),
+    ))
 }
 
-/// Probes during `seconds`, and returns the number of probes. The addresses up to `running` answer, as
-/// members of the cluster 1.
+/// Probes during `seconds`, and returns the number of probes. The addresses up to `running` answer,
+/// as members of the cluster 1.
 fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) -> u64 {
     let mut dials = 0;
     for step in seconds.start * 20..seconds.end * 20 {
@@ -62,8 +78,14 @@ fn only_the_fastest_pace_grows_with_the_fleet() {
         run(&mut replicas, 0..10, count);
         run(&mut replicas, 10..30, count)
     };
-    assert_eq!([Pace::Calm, Pace::Leading, Pace::Searching].map(|pace| probes(pace, 50)), [10, 10, 10]);
-    assert_eq!([probes(Pace::Calm, 5), probes(Pace::All, 5), probes(Pace::All, 50)], [10, 100, 1000]);
+    assert_eq!(
+        [Pace::Calm, Pace::Leading, Pace::Searching].map(|pace| probes(pace, 50)),
+        [10, 10, 10]
+    );
+    assert_eq!(
+        [probes(Pace::Calm, 5), probes(Pace::All, 5), probes(Pace::All, 50)],
+        [10, 100, 1000]
+    );
 }
 
 #[test]
@@ -103,7 +125,11 @@ fn the_name_means_the_cluster_of_its_addresses() {
     run(&mut running, 0..1, 1);
     run(&mut stopped, 0..1, 0);
     assert_eq!(
-        [name_means_cluster(&running, 1), name_means_cluster(&running, 2), name_means_cluster(&stopped, 2)],
+        [
+            name_means_cluster(&running, 1),
+            name_means_cluster(&running, 2),
+            name_means_cluster(&stopped, 2)
+        ],
         [true, false, true]
     );
 }
@@ -124,8 +150,9 @@ fn a_search_begins_promptly_and_slows_down_in_a_large_fleet() {
 
 #[test]
 fn a_full_table_takes_and_keeps_the_address_of_a_member() {
-    let many =
-        |from: u16| (from..from + 300).map(|port| Address::new("a", port).expect("an address")).collect();
+    let many = |from: u16| {
+        (from..from + 300).map(|port| Address::new("a", port).expect("an address")).collect()
+    };
     let mut replicas = listing(0);
     replicas.list(many(1), None, at(0));
     replicas.members = alloc::vec![address(1)];

@@ -9,8 +9,8 @@
 //! checksum = 64 bits of XXH3 of everything before
 //! ```
 //!
-//! The magic is that of a snapshot, and versions from 1001 on are reserved for backups. So an older program reports a version that it
-//! does not know, and not a damaged file.
+//! The magic is that of a snapshot, and versions from 1001 on are reserved for backups. So an older
+//! program reports a version that it does not know, and not a damaged file.
 
 use alloc::vec::Vec;
 
@@ -36,7 +36,8 @@ pub(super) struct Date {
 }
 
 impl Date {
-    /// Returns the time by which keys expire, at a time of day. A clock that was set back prolongs nothing.
+    /// Returns the time by which keys expire, at a time of day. A clock that was set back prolongs
+    /// nothing.
     pub(super) fn time_at(self, since_1970: u64) -> u64 {
         self.time.saturating_add(since_1970.saturating_sub(self.since_1970))
     }
@@ -53,7 +54,12 @@ impl Date {
 
     /// Returns `true` if a header can begin with these bytes.
     pub(super) fn may_begin(bytes: &[u8]) -> bool {
-        MAGIC.iter().copied().chain(VERSION.to_le_bytes()).zip(bytes).all(|(wanted, byte)| wanted == *byte)
+        MAGIC
+            .iter()
+            .copied()
+            .chain(VERSION.to_le_bytes())
+            .zip(bytes)
+            .all(|(wanted, byte)| wanted == *byte)
     }
 
     /// Decodes a header. Returns `None` if its checksum does not match.

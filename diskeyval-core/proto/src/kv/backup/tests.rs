@@ -6,16 +6,21 @@ use crate::types::{Batch, Instant, Op, Ticket};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Returns the keys, each with the whole seconds that it has to live. The state must survive being stored.
+/// Returns the keys, each with the whole seconds that it has to live. The state must survive being
+/// stored.
 fn ttls(backup: Backup) -> Vec<(String, Option<u64>)> {
     let view = self::backup(backup.into_snapshot(), None).view();
-    let ttl_of =
-        |key: &Bytes| (String::from_utf8_lossy(key).into(), view.expires_in(key).map(|left| left.as_secs()));
+    let ttl_of = |key: &Bytes| {
+        (String::from_utf8_lossy(key).into(), view.expires_in(key).map(|left| left.as_secs()))
+    };
     view.iter().map(|(key, _)| ttl_of(key)).collect()
 }
 
 fn listed(keys: &[(&str, u64)]) -> Vec<(String, Option<u64>)> {
-    keys.iter().map(|(key, left)| ((*key).into(), Some(*left))).chain([("stays".into(), None)]).collect()
+    keys.iter()
+        .map(|(key, left)| ((*key).into(), Some(*left)))
+        .chain([("stays".into(), None)])
+        .collect()
 }
 
 #[test]
@@ -53,7 +58,9 @@ fn the_verifier_agrees_with_the_reader() {
         for cut in 0..=longer.len() {
             assert_eq!(verify(&longer[..cut], 7), read(&longer[..cut]).map(summary), "{cut}");
         }
-        for (offset, bit) in (0..whole.len()).flat_map(|offset| (0..8).map(move |bit| (offset, bit))) {
+        for (offset, bit) in
+            (0..whole.len()).flat_map(|offset| (0..8).map(move |bit| (offset, bit)))
+        {
             let mut changed = whole.clone();
             changed[offset] ^= 1 << bit;
             assert!(verify(&changed, 7).is_err(), "{offset}");
@@ -63,7 +70,8 @@ fn the_verifier_agrees_with_the_reader() {
 
 /// Returns the pairs with a prefix at a time of day, and how many have expired.
 fn pairs(bytes: &[u8], prefix: &str, now: Duration) -> Result<(Vec<BackupPair>, usize), BadBackup> {
-    let (mut reader, mut pairs) = (BackupPairs::new(KeyRange::prefix(prefix.as_bytes()), now), Vec::new());
+    let (mut reader, mut pairs) =
+        (BackupPairs::new(KeyRange::prefix(prefix.as_bytes()), now), Vec::new());
     for chunk in bytes.chunks(7) {
         pairs.extend(reader.push(chunk)?);
     }
@@ -72,9 +80,10 @@ fn pairs(bytes: &[u8], prefix: &str, now: Duration) -> Result<(Vec<BackupPair>, 
 
 #[test]
 fn streamed_pairs_are_those_of_the_whole_backup() {
-    let times =
-        [0, 9_000, 9_001, 9_002, 49_000, 49_001, 200_000].map(|after| DATE + Duration::from_millis(after));
-    for (snapshot, date) in [(state([]), Some(DATE)), (expiring(), None), (expiring(), Some(DATE))] {
+    let times = [0, 9_000, 9_001, 9_002, 49_000, 49_001, 200_000]
+        .map(|after| DATE + Duration::from_millis(after));
+    for (snapshot, date) in [(state([]), Some(DATE)), (expiring(), None), (expiring(), Some(DATE))]
+    {
         let bytes = bytes_of(BackupStream::new(snapshot).frozen_at(1_000), date);
         let whole = read(&bytes).expect("a backup");
         for now in times.into_iter().chain([DATE - SECOND]) {
@@ -91,7 +100,11 @@ fn streamed_pairs_are_those_of_the_whole_backup() {
                 };
                 let alive = of(whole.clone().as_of(now).view());
                 let expired = of(whole.view()).len() - alive.len();
-                assert_eq!(pairs(&bytes, prefix, now), Ok((alive, expired)), "{prefix:?} at {now:?}");
+                assert_eq!(
+                    pairs(&bytes, prefix, now),
+                    Ok((alive, expired)),
+                    "{prefix:?} at {now:?}"
+                );
             }
         }
     }
@@ -107,7 +120,11 @@ fn streaming_refuses_what_the_reader_refuses() {
         changed[offset] ^= bit;
         changed.extend(xxhash_rust::xxh3::xxh3_128(&changed).to_le_bytes());
         assert_eq!(pairs(&changed, "stays", DATE).err(), read(&changed).err(), "{offset}");
-        assert_eq!(pairs(&whole[..offset], "", DATE).err(), read(&whole[..offset]).err(), "{offset}");
+        assert_eq!(
+            pairs(&whole[..offset], "", DATE).err(),
+            read(&whole[..offset]).err(),
+            "{offset}"
+        );
     }
 }
 
@@ -122,12 +139,16 @@ fn the_error_names_the_byte() {
         assert_eq!((cut.at, cut.why.contains("missing")), (whole.len() as u64 - 16, true), "{cut}");
         let mut longer = whole.clone();
         longer.push(0);
-        assert_eq!(of(&longer), BadBackup { at: whole.len() as u64, why: BYTES_FOLLOW_BACKUP.into() });
+        assert_eq!(
+            of(&longer),
+            BadBackup { at: whole.len() as u64, why: BYTES_FOLLOW_BACKUP.into() }
+        );
         let mut changed = whole.clone();
         changed[whole.len() - 1] ^= 1;
         changed.push(0);
         assert!(of(&changed).why.contains("checksum"));
-        // The error may come later: some bytes are only known to be wrong by the checksum at the end.
+        // The error may come later: some bytes are only known to be wrong by the checksum at the
+        // end.
         for at in 0..whole.len() {
             let mut wrong = whole.clone();
             wrong[at] ^= 1;
@@ -143,7 +164,10 @@ fn the_time_since_the_date_counts_for_keys_and_leases() {
     assert_eq!(ttls(after(11)), listed(&[("100 s", 89), ("leased", 39)]));
     assert_eq!(ttls(after(51)), listed(&[("100 s", 49)]));
     assert_eq!(ttls(after(11).as_of(DATE + 51 * SECOND)), ttls(after(51)), "no time counts twice");
-    assert_eq!((after(51).revision(), after(51).view().revision(), after(51).date()), (4, 4, Some(DATE)));
+    assert_eq!(
+        (after(51).revision(), after(51).view().revision(), after(51).date()),
+        (4, 4, Some(DATE))
+    );
     assert_eq!(ttls(after(0).as_of(Duration::MAX)), listed(&[]));
 }
 
@@ -202,5 +226,8 @@ fn more_keys_expire_than_one_entry_removes() {
 #[test]
 fn a_state_of_level_1_keeps_its_level() {
     let later = backup(state([]), Some(DATE)).as_of(DATE + SECOND).into_snapshot();
-    assert_eq!((later.machine.level(), later.machine.hash()), (Level::One, state([]).machine.hash()));
+    assert_eq!(
+        (later.machine.level(), later.machine.hash()),
+        (Level::One, state([]).machine.hash())
+    );
 }

@@ -25,7 +25,10 @@ fn keys_expire_in_the_order_of_their_times_and_never_early() {
     expire_after(&mut expiries, b"soon", SECOND);
     expire_after(&mut expiries, b"never", SECOND);
     expiries.set(b"never", None);
-    assert_eq!((expiries.earliest_time(), expiries.time_left(b"soon", 505)), (Some(1006), Some(501)));
+    assert_eq!(
+        (expiries.earliest_time(), expiries.time_left(b"soon", 505)),
+        (Some(1006), Some(501))
+    );
     assert_eq!(
         (due(&mut expiries, 1005), due(&mut expiries, 1006)),
         (Vec::new(), alloc::vec!["soon".into()])
@@ -47,7 +50,10 @@ fn a_lease_takes_its_keys_with_it_and_no_others() {
     assert_eq!(due(&mut expiries, 1001), ["a", "c"]);
     assert_eq!((expiries.has_room(LeaseId(1)), expiries.has_room(LeaseId(2))), (None, Some(true)));
     assert_eq!(expiries.revoke(LeaseId(2)), Some(alloc::vec!["b".into()]));
-    assert_eq!((expiries.revoke(LeaseId(2)), expiries.earliest_time(), expiries.hash), (None, None, 0));
+    assert_eq!(
+        (expiries.revoke(LeaseId(2)), expiries.earliest_time(), expiries.hash),
+        (None, None, 0)
+    );
 }
 
 #[test]
@@ -56,7 +62,10 @@ fn not_everything_expires_at_once() {
     for key in 0..MAX_EXPIRED_PER_TICK + 1 {
         expire_after(&mut expiries, &key.to_le_bytes(), SECOND);
     }
-    assert_eq!((due(&mut expiries, 2000).len(), expiries.take_due().0.len()), (MAX_EXPIRED_PER_TICK, 1));
+    assert_eq!(
+        (due(&mut expiries, 2000).len(), expiries.take_due().0.len()),
+        (MAX_EXPIRED_PER_TICK, 1)
+    );
 }
 
 #[test]
@@ -79,9 +88,12 @@ struct Released {
 
 impl Released {
     fn due(&self) -> BTreeSet<(u64, bool, Bytes)> {
-        let keys = self.keys.iter().filter_map(|(key, expiry)| Some((expiry.time()?, false, key.clone())));
-        keys.chain(self.leases.iter().map(|(id, expiry)| (*expiry, true, compact(&[&id.to_be_bytes()]))))
-            .collect()
+        let keys =
+            self.keys.iter().filter_map(|(key, expiry)| Some((expiry.time()?, false, key.clone())));
+        keys.chain(
+            self.leases.iter().map(|(id, expiry)| (*expiry, true, compact(&[&id.to_be_bytes()]))),
+        )
+        .collect()
     }
 
     fn take_due(&mut self, now: u64) -> (Vec<Bytes>, Vec<LeaseId>) {

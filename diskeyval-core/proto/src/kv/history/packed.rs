@@ -1,7 +1,8 @@
 //! Small updates, copied one after the other into chunks of memory.
 //!
-//! An [`Update`] shares the memory of two log entries. Kept for long, it would free that memory when no cache holds it any more,
-//! and the next writes would get that cold memory. Copying a few bytes to the end of a chunk costs much less.
+//! An [`Update`] shares the memory of two log entries. Kept for long, it would free that memory
+//! when no cache holds it any more, and the next writes would get that cold memory. Copying a few
+//! bytes to the end of a chunk costs much less.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -84,17 +85,20 @@ impl Chunks {
     }
 
     fn bytes(&self, packed: &Packed) -> &[u8] {
-        &self.chunks[packed.chunk.wrapping_sub(self.first) as usize][packed.offset.into()..][..packed.len()]
+        &self.chunks[packed.chunk.wrapping_sub(self.first) as usize][packed.offset.into()..]
+            [..packed.len()]
     }
 
     pub(super) fn key(&self, packed: &Packed) -> &[u8] {
         &self.bytes(packed)[..packed.key_len.into()]
     }
 
-    /// Returns the update again. The previous value gets its own memory, since programs keep only the new one.
+    /// Returns the update again. The previous value gets its own memory, since programs keep only
+    /// the new one.
     pub(super) fn unpack(&self, packed: &Packed) -> Update {
-        let (pair, previous) =
-            self.bytes(packed).split_at(usize::from(packed.key_len + packed.value_len.unwrap_or(0)));
+        let (pair, previous) = self
+            .bytes(packed)
+            .split_at(usize::from(packed.key_len + packed.value_len.unwrap_or(0)));
         let mut key = compact(&[pair]);
         let value = packed.value_len.map(|_| key.split_off(packed.key_len.into()));
         let previous = packed
@@ -127,11 +131,14 @@ mod tests {
 
     fn updates() -> impl Strategy<Value = Update> {
         let bytes = || vec(any::<u8>(), 0..200).prop_map(bytes::Bytes::from);
-        let previous =
-            option::of((bytes(), any::<u64>()).prop_map(|(value, revision)| Versioned { value, revision }));
-        (bytes(), option::of(bytes()), any::<u64>(), previous).prop_map(|(key, value, revision, previous)| {
-            Update::new(key, value, revision, previous, Cause::Added)
-        })
+        let previous = option::of(
+            (bytes(), any::<u64>()).prop_map(|(value, revision)| Versioned { value, revision }),
+        );
+        (bytes(), option::of(bytes()), any::<u64>(), previous).prop_map(
+            |(key, value, revision, previous)| {
+                Update::new(key, value, revision, previous, Cause::Added)
+            },
+        )
     }
 
     proptest! {

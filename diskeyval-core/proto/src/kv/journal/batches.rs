@@ -2,9 +2,9 @@
 //!
 //! # Notes
 //!
-//! Operations do not show their Redis command: `SET` and `APPEND` both just write a key. So the Redis server begins a batch
-//! with a *note*: checks without a condition, which change nothing, and whose keys list the keyspace events. A transaction that reads
-//! `a` and appends to `b` becomes:
+//! Operations do not show their Redis command: `SET` and `APPEND` both just write a key. So the
+//! Redis server begins a batch with a *note*: checks without a condition, which change nothing, and
+//! whose keys list the keyspace events. A transaction that reads `a` and appends to `b` becomes:
 //!
 //! | Position | Operation                                          | Step      |
 //! |----------|----------------------------------------------------|-----------|
@@ -12,21 +12,34 @@
 //! | 0        | check that `a` is unchanged                        | `Nothing` |
 //! | 1        | write `b`                                          | `Set`     |
 //!
-//! The reader finds `b` by its position among the steps. So after a note, an operation without an effect gets a step, too.
+//! The reader finds `b` by its position among the steps. So after a note, an operation without an
+//! effect gets a step, too.
 
 use alloc::collections::BTreeMap;
 
 use super::{Journal, StepKind};
 use crate::kv::Decision;
-use crate::types::{Action, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult};
+use crate::types::{
+    Action, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult,
+};
 
 impl Journal {
-    /// Adds the steps of the batch in the last entry. `updates` has one update for each key that it has changed.
-    pub(super) fn record_batch(&mut self, operations: &Operations, decision: &Decision, updates: &[Update]) {
-        let Some(results) = results_if_executed_at(self.last_index, operations, decision) else { return };
+    /// Adds the steps of the batch in the last entry. `updates` has one update for each key that it
+    /// has changed.
+    pub(super) fn record_batch(
+        &mut self,
+        operations: &Operations,
+        decision: &Decision,
+        updates: &[Update],
+    ) {
+        let Some(results) = results_if_executed_at(self.last_index, operations, decision) else {
+            return;
+        };
         let notes = operations.iter().take_while(is_note).count();
         let mut has_revoked = false;
-        for (position, (op, result)) in operations.iter_at(self.last_index.0).zip(results).enumerate() {
+        for (position, (op, result)) in
+            operations.iter_at(self.last_index.0).zip(results).enumerate()
+        {
             has_revoked |= matches!(op.action, Action::Lease(LeaseAction::Revoke(_)));
             let kind = match effect(&op.action, result) {
                 _ if position < notes => StepKind::Note,
@@ -36,7 +49,11 @@ impl Journal {
             };
             self.push(
                 &op.key,
-                if let Action::Set(value, _) | Action::Append(value, _) = &op.action { value } else { &[] },
+                if let Action::Set(value, _) | Action::Append(value, _) = &op.action {
+                    value
+                } else {
+                    &[]
+                },
                 kind,
             );
         }
@@ -45,8 +62,14 @@ impl Journal {
         }
     }
 
-    /// Adds a step for each key that went with a revoked lease. Only the updates name these keys, among those that a `Delete` has removed.
-    fn record_revoked_keys(&mut self, operations: &Operations, results: &[OpResult], updates: &[Update]) {
+    /// Adds a step for each key that went with a revoked lease. Only the updates name these keys,
+    /// among those that a `Delete` has removed.
+    fn record_revoked_keys(
+        &mut self,
+        operations: &Operations,
+        results: &[OpResult],
+        updates: &[Update],
+    ) {
         let mut last_steps = BTreeMap::new();
         for (op, result) in operations.iter_at(self.last_index.0).zip(results) {
             if let Some(kind) = effect(&op.action, result) {
@@ -61,13 +84,15 @@ impl Journal {
     }
 }
 
-/// Returns the result of each operation, if the entry at `index` has executed the batch, and has not undone it.
+/// Returns the result of each operation, if the entry at `index` has executed the batch, and has
+/// not undone it.
 ///
-/// A retry executes nothing. If entry 10 has executed a batch, its retry in entry 12 comes in one of two forms:
+/// A retry executes nothing. If entry 10 has executed a batch, its retry in entry 12 comes in one
+/// of two forms:
 ///
 /// - Through the same node, it is not `Decision::First`.
-/// - From a remote client through another node, it is `Decision::First`, since it is new to that node's session. But its result has
-///   the revision 10.
+/// - From a remote client through another node, it is `Decision::First`, since it is new to that
+///   node's session. But its result has the revision 10.
 fn results_if_executed_at<'d>(
     index: Index,
     operations: &Operations,
@@ -94,9 +119,10 @@ fn is_note(op: &Op) -> bool {
 fn effect(action: &Action, result: &OpResult) -> Option<StepKind> {
     let expires = |expiry: &Expiry| matches!(expiry, Expiry::After(_) | Expiry::Lease(_));
     match (action, result) {
-        (Action::Set(_, expiry) | Action::Patch(_, expiry) | Action::Append(_, expiry), OpResult::Set) => {
-            Some(StepKind::Set { expires: expires(expiry) })
-        }
+        (
+            Action::Set(_, expiry) | Action::Patch(_, expiry) | Action::Append(_, expiry),
+            OpResult::Set,
+        ) => Some(StepKind::Set { expires: expires(expiry) }),
         (Action::Add { .. }, OpResult::Value(_)) => Some(StepKind::Incremented),
         (Action::Expire(expiry), OpResult::Expires { found: true }) => {
             Some(StepKind::Expiry { expires: expires(expiry) })

@@ -12,18 +12,21 @@ use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
-    OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned, WriteResult,
-    appended_from, compact, counter, millis,
+    Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction,
+    LeaseId, Op, OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned,
+    WriteResult, appended_from, compact, counter, millis,
 };
 
-/// The size of the longest value that is returned with a result. Thousands of answers can wait at once.
+/// The size of the longest value that is returned with a result. Thousands of answers can wait at
+/// once.
 const MAX_READ_BACK_BYTES: usize = 64 << 10;
 
-/// The size of the longest value that is stored again for each change of its expiry within one batch.
+/// The size of the longest value that is stored again for each change of its expiry within one
+/// batch.
 const MAX_REWRITTEN_BYTES: usize = 16 << 10;
 
-/// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied: a batch can name a thousand.
+/// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied:
+/// a batch can name a thousand.
 fn copy_unless_long(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
     if value.len() <= 1024 { copy_pair(key, &value) } else { (compact(&[key]), value) }
 }
@@ -36,12 +39,13 @@ struct Changes {
     previous_expiries: Vec<Option<KeyExpiry>>,
     /// Whether any update is a deletion.
     has_deleted: bool,
-    /// Keys that were deleted on condition that they are absent. This is how a transaction reports a key that
-    /// it has set and then deleted.
+    /// Keys that were deleted on condition that they are absent. This is how a transaction reports
+    /// a key that it has set and then deleted.
     transient: Vec<Bytes>,
     /// Whether a key may have changed more than once.
     has_repeated: bool,
-    /// The id (`ClientKey`) of the remote client that has sent the batch. `None` if a node's program has.
+    /// The id (`ClientKey`) of the remote client that has sent the batch. `None` if a node's
+    /// program has.
     client: Option<u128>,
     /// The leases that were revoked.
     revoked_leases: Vec<LeaseId>,
@@ -57,8 +61,8 @@ impl Changes {
         self.previous_expiries.push(previous_expiry);
     }
 
-    /// Merges the updates into one for each changed key, in the order of the first changes. A key that was
-    /// created and deleted again has none.
+    /// Merges the updates into one for each changed key, in the order of the first changes. A key
+    /// that was created and deleted again has none.
     fn into_updates(self) -> Vec<Update> {
         if !self.has_repeated {
             return self.updates;
@@ -67,7 +71,8 @@ impl Changes {
         let mut positions = BTreeMap::<Bytes, usize>::new();
         for update in self.updates {
             match positions.get(&update.key) {
-                // Only the value before the batch stays. The key of the first change shares the memory of its value.
+                // Only the value before the batch stays. The key of the first change shares the
+                // memory of its value.
                 Some(position) => {
                     let first = &mut updates[*position];
                     *first = Update {
@@ -99,10 +104,12 @@ impl Machine {
     ) -> Applied {
         let mut update = None;
         let mut updates = Vec::new();
-        let decision = decision(verdict, || {
-            let result =
-                self.execute_once(revision, operations.client.as_deref(), |machine| {
-                    match operations.plain_set(revision, |key| machine.revision_in_the_way(key).is_none()) {
+        let decision =
+            decision(verdict, || {
+                let result = self.execute_once(revision, operations.client.as_deref(), |machine| {
+                    match operations
+                        .plain_set(revision, |key| machine.revision_in_the_way(key).is_none())
+                    {
                         Some(set) => {
                             (_, update) = machine.execute(revision, set, buffer);
                             WriteResult::OneSet(revision)
@@ -114,9 +121,9 @@ impl Machine {
                         }
                     }
                 });
-            self.sessions.record(session, seq, result.clone());
-            result
-        });
+                self.sessions.record(session, seq, result.clone());
+                result
+            });
         if update.is_some() {
             return Applied::Write { session, seq, decision, update };
         }
@@ -129,16 +136,18 @@ impl Machine {
         Applied::Batch { session, seq, decision, updates }
     }
 
-    /// Calls `execute`, unless a client has already sent this batch through another node: then nothing
-    /// changes, and the first result is returned. If the session of the client has ended, the result lists no
-    /// operations.
+    /// Calls `execute`, unless a client has already sent this batch through another node: then
+    /// nothing changes, and the first result is returned. If the session of the client has ended,
+    /// the result lists no operations.
     fn execute_once(
         &mut self,
         revision: u64,
         client: Option<&ClientWrite>,
         execute: impl FnOnce(&mut Machine) -> WriteResult,
     ) -> WriteResult {
-        let Some(ClientWrite { client, number: Some(number) }) = client else { return execute(self) };
+        let Some(ClientWrite { client, number: Some(number) }) = client else {
+            return execute(self);
+        };
         let is_open = self.expiries.owner(number.session) == Some(client.0);
         mutate!(is_open, UnknownSessionIsServed => true);
         let verdict = if is_open { self.clients.check_repeat(*number) } else { Verdict::NoSession };
@@ -159,20 +168,23 @@ impl Machine {
         }
     }
 
-    /// Returns the result of a write as its sender gets it. The stored result stays as it is: it has to be the same on all nodes,
-    /// whatever version they run.
+    /// Returns the result of a write as its sender gets it. The stored result stays as it is: it
+    /// has to be the same on all nodes, whatever version they run.
     pub(crate) fn for_sender(&self, content: &Content, mut result: WriteResult) -> WriteResult {
         let (Content::Batch(operations), WriteResult::Batch(batch)) = (content, &mut result) else {
             return result;
         };
         if let [_, OpResult::Matched] = batch.results[..]
-            && let Some(Op { key, action: Action::Check, condition: None, .. }) = operations.iter().last()
+            && let Some(Op { key, action: Action::Check, condition: None, .. }) =
+                operations.iter().last()
             && let Some(found) = self.map.find(&key)
         {
-            let is_wanted = found.revision == batch.revision && found.value.len() <= MAX_READ_BACK_BYTES;
+            let is_wanted =
+                found.revision == batch.revision && found.value.len() <= MAX_READ_BACK_BYTES;
             batch.value = is_wanted.then(|| found.to_bytes());
         }
-        // An operation of a batch without effect may have found what an earlier one had set. No key ever has that revision.
+        // An operation of a batch without effect may have found what an earlier one had set. No key
+        // ever has that revision.
         if !batch.applied && !operations.independent {
             let own_revision = Some(batch.revision);
             for (op, result) in operations.iter().zip(&mut batch.results) {
@@ -196,14 +208,22 @@ impl Machine {
 
     /// Returns the revision of a stored key that an appended key would not sort after.
     ///
-    /// Revisions start again in a cluster that has imported the keys of another. A cursor would miss a key that sorts before those.
+    /// Revisions start again in a cluster that has imported the keys of another. A cursor would
+    /// miss a key that sorts before those.
     fn revision_in_the_way(&self, appended: &Bytes) -> Option<u64> {
         let later = appended_from(appended.clone());
-        self.map.range(appended, later.end().map(|end| &end[..])).next().map(|pair| pair.found().revision)
+        self.map
+            .range(appended, later.end().map(|end| &end[..]))
+            .next()
+            .map(|pair| pair.found().revision)
     }
 
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
-    fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
+    fn execute_batch(
+        &mut self,
+        revision: u64,
+        operations: &Operations,
+    ) -> (BatchResult, Vec<Update>) {
         let totals_before = (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes);
         let client = operations.client.as_ref().map(|write| write.client.0);
         let mut changes = Changes {
@@ -215,7 +235,8 @@ impl Machine {
         let mut results = Vec::with_capacity(operations.len());
         let mut skips_rest = false;
         let ops: Vec<Op> = operations.iter_at(revision).collect();
-        // Cloning the expiries makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
+        // Cloning the expiries makes the next changes slower. Nodes write several operations for
+        // leases only in batches that are never undone.
         let may_undo = ops.len() > 1 && !operations.independent;
         let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
         let expiries_before = has_lease.then(|| self.expiries.clone());
@@ -223,9 +244,13 @@ impl Machine {
             self.map.prefetch(ops.iter().map(|op| &op.key[..]));
             self.expiries.prefetch(ops.iter().map(|op| &op.key[..]));
             for op in ops {
-                let result =
-                    if skips_rest { OpResult::Skipped } else { self.execute_op(revision, op, &mut changes) };
-                skips_rest |= !result.is_applied() && (op.action.is_check() || !operations.independent);
+                let result = if skips_rest {
+                    OpResult::Skipped
+                } else {
+                    self.execute_op(revision, op, &mut changes)
+                };
+                skips_rest |=
+                    !result.is_applied() && (op.action.is_check() || !operations.independent);
                 results.push(result);
             }
         }
@@ -262,8 +287,8 @@ impl Machine {
     /// Executes one operation, and adds what it changes to `changes`.
     fn execute_op(&mut self, revision: u64, op: &Op, changes: &mut Changes) -> OpResult {
         let Op { key, action, condition, .. } = op;
-        let is_plain =
-            condition.is_none() && matches!(action, Action::Set(..) | Action::Delete | Action::Append(..));
+        let is_plain = condition.is_none()
+            && matches!(action, Action::Set(..) | Action::Delete | Action::Append(..));
         let current = if is_plain { None } else { self.map.find(key) };
         let mismatch = || OpResult::Mismatch { actual: current.map(|current| current.revision) };
         if let Some(condition) = condition
@@ -311,10 +336,12 @@ impl Machine {
                 return OpResult::Deleted { found };
             }
             Action::Set(value, expiry) => (value.clone(), *expiry, OpResult::Set, Cause::Set),
-            Action::Patch(patch, expiry) => match current.and_then(|current| patch.apply(current.value)) {
-                Some(value) => (value.into(), *expiry, OpResult::Set, Cause::Set),
-                None => return mismatch(),
-            },
+            Action::Patch(patch, expiry) => {
+                match current.and_then(|current| patch.apply(current.value)) {
+                    Some(value) => (value.into(), *expiry, OpResult::Set, Cause::Set),
+                    None => return mismatch(),
+                }
+            }
             Action::Expire(expiry) => match current {
                 Some(current) => {
                     (current.to_bytes(), *expiry, OpResult::Expires { found: true }, Cause::Expiry)
@@ -331,7 +358,8 @@ impl Machine {
                 (sum.to_string().into(), Expiry::Keep, OpResult::Value(sum), Cause::Added)
             }
         };
-        // The pair stays as this batch has written it. Otherwise a few kilobytes of operations would hash gigabytes.
+        // The pair stays as this batch has written it. Otherwise a few kilobytes of operations
+        // would hash gigabytes.
         let is_rewrite = value.len() > MAX_REWRITTEN_BYTES
             && cause == Cause::Expiry
             && current.is_some_and(|current| current.revision == revision);
@@ -347,7 +375,14 @@ impl Machine {
         };
         let (new, previous_end) = (Versioned { value, revision }, previous_expiry.into());
         let update = if is_rewrite {
-            Update { key, value: Some(new.value.clone()), revision, previous: Some(new), cause, previous_end }
+            Update {
+                key,
+                value: Some(new.value.clone()),
+                revision,
+                previous: Some(new),
+                cause,
+                previous_end,
+            }
         } else {
             self.put(key, new, cause, previous_end, None)
         };
@@ -355,14 +390,14 @@ impl Machine {
         result
     }
 
-    /// Returns `true` if a lease exists, and the sender may use it: a client only its own leases, a node
-    /// (`None`) all.
+    /// Returns `true` if a lease exists, and the sender may use it: a client only its own leases, a
+    /// node (`None`) all.
     fn may_use(&self, lease: LeaseId, client: Option<u128>) -> bool {
         self.expiries.owner(lease).is_some_and(|owner| client.is_none_or(|client| client == owner))
     }
 
-    /// Sets when a key expires. Returns the previous expiry, or the result of an operation whose lease
-    /// refuses the key.
+    /// Sets when a key expires. Returns the previous expiry, or the result of an operation whose
+    /// lease refuses the key.
     fn set_expiry(
         &mut self,
         key: &[u8],
@@ -373,7 +408,9 @@ impl Machine {
             Expiry::Keep => return Ok(self.expiries.get(key)),
             Expiry::Never => return Ok(self.clear_expiry(key)),
             Expiry::After(ttl) => self.expiries.expiry_after(millis(ttl)),
-            Expiry::Lease(lease) if !self.may_use(lease, client) => return Err(OpResult::NoSuchLease),
+            Expiry::Lease(lease) if !self.may_use(lease, client) => {
+                return Err(OpResult::NoSuchLease);
+            }
             Expiry::Lease(lease) => {
                 let has_room = self.expiries.has_room(lease).ok_or(OpResult::NoSuchLease)?;
                 if !has_room && self.expiries.get(key) != Some(KeyExpiry::With(lease)) {
@@ -386,14 +423,23 @@ impl Machine {
     }
 
     /// Grants, renews or revokes a lease. The id of a new lease is the revision of its batch.
-    fn execute_lease(&mut self, revision: u64, action: LeaseAction, changes: &mut Changes) -> OpResult {
+    fn execute_lease(
+        &mut self,
+        revision: u64,
+        action: LeaseAction,
+        changes: &mut Changes,
+    ) -> OpResult {
         let owner = changes.client.unwrap_or_default();
         match action {
-            LeaseAction::Grant(ttl) if self.expiries_mut().grant(LeaseId(revision), millis(ttl), owner) => {
+            LeaseAction::Grant(ttl)
+                if self.expiries_mut().grant(LeaseId(revision), millis(ttl), owner) =>
+            {
                 OpResult::Matched
             }
             LeaseAction::Grant(_) => OpResult::LeaseFull,
-            LeaseAction::Renew(lease) if !self.may_use(lease, changes.client) => OpResult::NoSuchLease,
+            LeaseAction::Renew(lease) if !self.may_use(lease, changes.client) => {
+                OpResult::NoSuchLease
+            }
             LeaseAction::Revoke(lease) if !self.may_use(lease, changes.client) => {
                 OpResult::Deleted { found: false }
             }
@@ -405,7 +451,10 @@ impl Machine {
                 changes.revoked_leases.push(lease);
                 for key in keys.into_iter().flatten() {
                     if let Some(update) = self.delete(key, revision) {
-                        changes.record(Update { previous_end: PreviousEnd::WITH_LEASE, ..update }, None);
+                        changes.record(
+                            Update { previous_end: PreviousEnd::WITH_LEASE, ..update },
+                            None,
+                        );
                     }
                 }
                 OpResult::Deleted { found }
@@ -440,9 +489,15 @@ mod tests {
     use super::super::tests::{bytes, founded, run};
     use super::*;
     use crate::kv::{CLIENT_WINDOW, Decision};
-    use crate::types::{Batch, ClientKey, ClientNumber, Command, Kept, KeyRange, Level, Outcome, Patch};
+    use crate::types::{
+        Batch, ClientKey, ClientNumber, Command, Kept, KeyRange, Level, Outcome, Patch,
+    };
 
-    fn carried_out(machine: &mut Machine, seq: u64, batch: impl Into<Batch>) -> (BatchResult, Vec<Update>) {
+    fn carried_out(
+        machine: &mut Machine,
+        seq: u64,
+        batch: impl Into<Batch>,
+    ) -> (BatchResult, Vec<Update>) {
         let operations = batch.into().into_operations().expect("no mistake");
         match run(machine, seq, Content::Batch(operations)) {
             (Decision::First(result), updates) => (result.into_batch().expect("a batch"), updates),
@@ -451,7 +506,8 @@ mod tests {
     }
 
     fn keys(machine: &Machine) -> Vec<(&'static str, &'static str, u64)> {
-        let text = |bytes: &[u8]| &*alloc::string::String::from_utf8(bytes.to_vec()).expect("text").leak();
+        let text =
+            |bytes: &[u8]| &*alloc::string::String::from_utf8(bytes.to_vec()).expect("text").leak();
         let pairs = machine.map().iter().map(|pair| pair.to_owned());
         pairs.map(|(key, found)| (text(&key), text(&found.value), found.revision)).collect()
     }
@@ -462,7 +518,10 @@ mod tests {
             let mut machine = founded();
             _ = carried_out(&mut machine, 1, Op::set("k", alloc::vec![7; 100_000]));
             let updates = carried_out(&mut machine, 2, ops).1;
-            (machine.touched(), (machine.map_hash(), machine.bytes(), machine.expiries().get(b"k"), updates))
+            (
+                machine.touched(),
+                (machine.map_hash(), machine.bytes(), machine.expiries().get(b"k"), updates),
+            )
         };
         let expire = |seconds| Op::expire("k", core::time::Duration::from_secs(seconds));
         assert!(after((1..=1000).map(expire).collect()) == after([expire(1000)].into()));
@@ -494,7 +553,10 @@ mod tests {
             OpResult::Set,
             OpResult::Deleted { found: true },
         ];
-        assert_eq!((result.revision, result.applied, &result.results[..]), (3, true, &expected[..]));
+        assert_eq!(
+            (result.revision, result.applied, &result.results[..]),
+            (3, true, &expected[..])
+        );
         assert_eq!(keys(&machine), [("a", "5", 3)]);
         let (key, value, cause) = (bytes("a"), Some(bytes("5")), Cause::Added);
         let update = Update::new(key, value, 3, None, cause);
@@ -519,7 +581,10 @@ mod tests {
             ],
         );
         let skipped = OpResult::Skipped;
-        assert_eq!(result.results, [skipped, skipped, skipped, OpResult::Mismatch { actual: None }, skipped]);
+        assert_eq!(
+            result.results,
+            [skipped, skipped, skipped, OpResult::Mismatch { actual: None }, skipped]
+        );
         assert!(!result.applied && updates.is_empty());
         assert_eq!((machine.map_hash, machine.map().len()), before);
         assert_eq!(keys(&machine), [("a", "1", 3)]);
@@ -547,14 +612,17 @@ mod tests {
         for (text, number) in [("0", 0), ("-5", -5), ("9223372036854775807", i64::MAX)] {
             assert_eq!(counter(text.as_bytes()), Some(number));
         }
-        for text in ["", "-", "-0", "00", "007", "+1", " 1", "1 ", "1.0", "x", "9223372036854775808"] {
+        for text in
+            ["", "-", "-0", "00", "007", "+1", " 1", "1 ", "1.0", "x", "9223372036854775808"]
+        {
             assert_eq!(counter(text.as_bytes()), None, "{text:?}");
         }
         let mut machine = founded();
         run(&mut machine, 1, Command::Set { key: bytes("text"), value: bytes("x") });
         let max = Op::add("n", i64::MAX);
         assert_eq!(carried_out(&mut machine, 2, max).0.results, [OpResult::Value(i64::MAX)]);
-        let more = Batch::from([Op::add("n", 1), Op::add("text", 1), Op::add("n", -1).within(0..=9)]);
+        let more =
+            Batch::from([Op::add("n", 1), Op::add("text", 1), Op::add("n", -1).within(0..=9)]);
         let refused = OpResult::OutOfRange { value: i64::MAX };
         assert_eq!(
             carried_out(&mut machine, 3, more.independent()).0.results,
@@ -566,9 +634,14 @@ mod tests {
     fn a_batch_that_has_no_effect_changes_no_expiry() {
         let mut machine = founded();
         let ttl = core::time::Duration::from_secs(5);
-        _ = carried_out(&mut machine, 1, [Op::set("a", "1").expires(ttl), Op::set("b", "1").expires(ttl)]);
+        _ = carried_out(
+            &mut machine,
+            1,
+            [Op::set("a", "1").expires(ttl), Op::set("b", "1").expires(ttl)],
+        );
         let before = machine.expiries().hash();
-        let ops = [Op::set("a", "2"), Op::expire("b", Expiry::Never), Op::check("c", Expect::value("x"))];
+        let ops =
+            [Op::set("a", "2"), Op::expire("b", Expiry::Never), Op::check("c", Expect::value("x"))];
         let (result, updates) = carried_out(&mut machine, 2, ops);
         assert!(!result.applied && updates.is_empty());
         assert_eq!(machine.expiries().hash(), before);
@@ -582,7 +655,9 @@ mod tests {
     #[test]
     fn a_prefix_is_free_if_no_key_begins_with_it() {
         let mut machine = founded();
-        let free = |machine: &mut Machine, seq| carried_out(machine, seq, Op::check_none("a/")).0.results[0];
+        let free = |machine: &mut Machine, seq| {
+            carried_out(machine, seq, Op::check_none("a/")).0.results[0]
+        };
         run(&mut machine, 1, Command::Set { key: bytes("a"), value: bytes("1") });
         assert_eq!(free(&mut machine, 2), OpResult::Matched);
         run(&mut machine, 3, Command::Set { key: bytes("a/b"), value: bytes("1") });
@@ -593,7 +668,8 @@ mod tests {
     fn a_count_sees_the_operations_before_it_and_not_the_end_of_its_range() {
         let mut machine = founded();
         let count = |within| Op::check_count(KeyRange::between("b", "d"), within);
-        let ops = [Op::set("a", ""), Op::set("b", ""), Op::set("c", ""), Op::set("d", ""), count(2..=2)];
+        let ops =
+            [Op::set("a", ""), Op::set("b", ""), Op::set("c", ""), Op::set("d", ""), count(2..=2)];
         assert!(carried_out(&mut machine, 1, ops).0.applied);
         for (seq, within) in [(2, 0..=1), (3, 3..=u64::MAX)] {
             let batch = Batch::from([count(within), Op::delete("a")]).independent();
@@ -607,8 +683,8 @@ mod tests {
     fn appends_are_named_by_their_commit_and_never_sort_before_a_stored_one() {
         let mut machine = founded();
         let ops = || [Op::append("f/", "a"), Op::set("f/cursor", ""), Op::append("f/", "b")];
-        let growth =
-            machine.growth(&Content::Batch(Batch::from(ops()).into_operations().expect("no mistake")));
+        let growth = machine
+            .growth(&Content::Batch(Batch::from(ops()).into_operations().expect("no mistake")));
         let (result, _) = carried_out(&mut machine, 1, ops());
         let names = ["f/00000000000000030000", "f/00000000000000030001"];
         assert_eq!(keys(&machine), [(names[0], "a", 3), (names[1], "b", 3), ("f/cursor", "", 3)]);
@@ -616,7 +692,8 @@ mod tests {
 
         _ = carried_out(&mut machine, 2, Op::set("f/00000000000000060000", "imported"));
         let in_the_way = OpResult::Mismatch { actual: Some(4) };
-        let results = [3, 4, 5].map(|seq| carried_out(&mut machine, seq, Op::append("f/", "c")).0.results[0]);
+        let results =
+            [3, 4, 5].map(|seq| carried_out(&mut machine, seq, Op::append("f/", "c")).0.results[0]);
         assert_eq!(results, [in_the_way, in_the_way, OpResult::Set]);
     }
 
@@ -627,8 +704,14 @@ mod tests {
         run(&mut machine, 1, Command::Set { key: bytes("old"), value: bytes("1") });
         let mut found = |seq, ops: [Op; 2]| carried_out(&mut machine, seq, ops).0.results[1];
         let check = |key: &'static str| Op::check(key, Expect::Absent);
-        assert_eq!(found(2, [Op::set("old", "2"), check("old")]), OpResult::Mismatch { actual: Some(3) });
-        assert_eq!(found(3, [Op::set("new", "2"), check("new")]), OpResult::Mismatch { actual: None });
+        assert_eq!(
+            found(2, [Op::set("old", "2"), check("old")]),
+            OpResult::Mismatch { actual: Some(3) }
+        );
+        assert_eq!(
+            found(3, [Op::set("new", "2"), check("new")]),
+            OpResult::Mismatch { actual: None }
+        );
         assert_eq!(
             found(4, [Op::set("o", "2"), Op::check_none("o")]),
             OpResult::Mismatch { actual: Some(3) }
@@ -648,7 +731,11 @@ mod tests {
         let operations = operations.independent().into_operations().expect("no mistake");
         let memory = operations.bytes.as_ptr_range();
         run(&mut machine, 2, Content::Batch(operations.clone()));
-        run(&mut machine, 3, Content::Batch(Operations { independent: false, ..operations.clone() }));
+        run(
+            &mut machine,
+            3,
+            Content::Batch(Operations { independent: false, ..operations.clone() }),
+        );
         for (key, found) in machine.map().iter().map(|pair| pair.to_owned()) {
             assert!(!memory.contains(&key.as_ptr()) && !memory.contains(&found.value.as_ptr()));
         }
@@ -672,14 +759,20 @@ mod tests {
         let mut machine = founded();
         let patch = Patch::new(b"abc+", &[Kept { from: 0, to: 0, len: 3 }]);
         let append = || Op::new("k", Action::Patch(patch.clone(), Expiry::Keep));
-        assert_eq!(carried_out(&mut machine, 1, append()).0.results, [OpResult::Mismatch { actual: None }]);
+        assert_eq!(
+            carried_out(&mut machine, 1, append()).0.results,
+            [OpResult::Mismatch { actual: None }]
+        );
         _ = carried_out(&mut machine, 2, Op::set("k", "ab"));
         assert_eq!(
             carried_out(&mut machine, 3, append()).0.results,
             [OpResult::Mismatch { actual: Some(4) }]
         );
         _ = carried_out(&mut machine, 4, [Op::set("k", "abc"), append()]);
-        assert_eq!((keys(&machine), machine.level()), (alloc::vec![("k", "abc+", 6)], Level::Three));
+        assert_eq!(
+            (keys(&machine), machine.level()),
+            (alloc::vec![("k", "abc+", 6)], Level::Three)
+        );
     }
 
     #[test]
@@ -690,13 +783,17 @@ mod tests {
             seq += 1;
             carried_out(&mut machine, seq, batch).0
         };
-        let absent = |since| Batch::from(Op::read_back("k").with_condition(Condition::AbsentSince(since)));
+        let absent =
+            |since| Batch::from(Op::read_back("k").with_condition(Condition::AbsentSince(since)));
         assert!(!run(absent(2)).applied, "not all nodes know the deletions before level 3");
-        let changes: [Batch; 2] =
-            [[Op::set("k", "v"), Op::delete("k")].into(), Op::delete("k").only_if(Expect::Absent).into()];
+        let changes: [Batch; 2] = [
+            [Op::set("k", "v"), Op::delete("k")].into(),
+            Op::delete("k").only_if(Expect::Absent).into(),
+        ];
         for change in changes {
-            let before =
-                run([Op::delete("k"), Op::set("other", "v"), Op::delete("other")].into()).revision - 1;
+            let before = run([Op::delete("k"), Op::set("other", "v"), Op::delete("other")].into())
+                .revision
+                - 1;
             assert!(run(absent(before)).applied);
             let changed = run(change).revision;
             assert_eq!([before, changed].map(|since| run(absent(since)).applied), [false, true]);
@@ -713,12 +810,18 @@ mod tests {
         number: Option<(u64, u64, u64)>,
         batch: impl Into<Batch>,
     ) -> (BatchResult, usize) {
-        let number =
-            number.map(|(session, seq, floor)| ClientNumber { session: LeaseId(session), seq, floor });
+        let number = number.map(|(session, seq, floor)| ClientNumber {
+            session: LeaseId(session),
+            seq,
+            floor,
+        });
         let operations = batch.into().into_operations().expect("no mistake");
-        let operations = Operations { client: Some(ClientWrite { client, number }.into()), ..operations };
+        let operations =
+            Operations { client: Some(ClientWrite { client, number }.into()), ..operations };
         match run(machine, seq, Content::Batch(operations)) {
-            (Decision::First(result), updates) => (result.into_batch().expect("a batch"), updates.len()),
+            (Decision::First(result), updates) => {
+                (result.into_batch().expect("a batch"), updates.len())
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -748,7 +851,8 @@ mod tests {
     fn a_client_uses_only_its_own_sessions_and_leases() {
         let mut machine = founded();
         let session = of_client(&mut machine, 1, KEY, None, grant(60)).0.revision;
-        let lease = LeaseId(of_client(&mut machine, 2, KEY, Some((session, 1, 1)), grant(9)).0.revision);
+        let lease =
+            LeaseId(of_client(&mut machine, 2, KEY, Some((session, 1, 1)), grant(9)).0.revision);
         let other = ClientKey(8);
         let stolen = of_client(&mut machine, 3, other, Some((session, 2, 1)), Op::set("a", "1"));
         assert_eq!((stolen.0.results, stolen.1), (Vec::new(), 0));
@@ -757,7 +861,8 @@ mod tests {
             Op::lease(LeaseAction::Revoke(lease)),
             Op::set("a", "1").expires(lease),
         ];
-        let refused = [OpResult::NoSuchLease, OpResult::Deleted { found: false }, OpResult::NoSuchLease];
+        let refused =
+            [OpResult::NoSuchLease, OpResult::Deleted { found: false }, OpResult::NoSuchLease];
         let batch = Batch::from(ops.clone()).independent();
         assert_eq!(of_client(&mut machine, 4, other, None, batch).0.results, refused);
         let allowed = [OpResult::Matched, OpResult::Set, OpResult::Deleted { found: true }];
@@ -776,7 +881,11 @@ mod tests {
         // It ends the session, and then fails, so the session goes on.
         let failing = [revoke(), Op::check("n", Expect::Absent)];
         assert!(!of_client(&mut machine, 3, KEY, None, failing).0.applied);
-        assert_eq!(of_client(&mut machine, 4, KEY, number(1), Op::add("n", 1)).1, 0, "a repetition");
+        assert_eq!(
+            of_client(&mut machine, 4, KEY, number(1), Op::add("n", 1)).1,
+            0,
+            "a repetition"
+        );
         _ = of_client(&mut machine, 5, KEY, None, revoke());
         assert_eq!(machine.clients().hash(), without);
         assert_eq!(of_client(&mut machine, 6, KEY, number(2), Op::add("n", 1)).0.results, []);

@@ -9,7 +9,8 @@ use crate::kv::map::Slot;
 use crate::types::{Versioned, compact, state_bytes};
 
 impl Machine {
-    /// Copies about `max_bytes`, from a key on. Returns the bytes copied, and the next key if there is one.
+    /// Copies about `max_bytes`, from a key on. Returns the bytes copied, and the next key if there
+    /// is one.
     pub(crate) fn relocate(&mut self, from: &[u8], max_bytes: usize) -> (usize, Option<Bytes>) {
         let mut pairs = self.map.range(from, None);
         let mut copies = Vec::new();

@@ -1,5 +1,5 @@
-//! Builds a map from keys in ascending order, as a snapshot has them: leaf by leaf, without a search from the root
-//! for each key.
+//! Builds a map from keys in ascending order, as a snapshot has them: leaf by leaf, without a
+//! search from the root for each key.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -10,7 +10,11 @@ use super::{INNER_WIDTH, LEAF_WIDTH, Leaf, Map, Node, Slot, Value, Versioned};
 
 /// A map that is being built.
 #[derive(Clone)]
-pub(crate) struct Ascending<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
+pub(crate) struct Ascending<
+    V = Versioned,
+    const LEAF: usize = LEAF_WIDTH,
+    const INNER: usize = INNER_WIDTH,
+> {
     /// The finished leaves.
     leaves: Vec<Node<V, LEAF, INNER>>,
     /// The separator between each finished leaf and the next leaf.
@@ -26,7 +30,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Default for Ascending<V, L
 }
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Ascending<V, LEAF, INNER> {
-    /// Appends a pair. Returns `false`, and does nothing, unless its key is greater than all earlier keys.
+    /// Appends a pair. Returns `false`, and does nothing, unless its key is greater than all
+    /// earlier keys.
     #[must_use]
     pub(crate) fn push(&mut self, key: &[u8], slot: Slot<'_, V>) -> bool {
         // A leaf is closed only by the next pair, so there always is one to compare with.

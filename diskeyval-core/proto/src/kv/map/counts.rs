@@ -1,9 +1,11 @@
-//! Counts keys, and finds them by their position, without walking over them. Each node knows how many pairs are below it.
+//! Counts keys, and finds them by their position, without walking over them. Each node knows how
+//! many pairs are below it.
 
 use super::{Kind, Map, Node, Pair, Value};
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
-    /// Returns the number of keys that are not less than `lower`, and less than `upper` if there is one.
+    /// Returns the number of keys that are not less than `lower`, and less than `upper` if there is
+    /// one.
     pub(crate) fn count(&self, lower: &[u8], upper: Option<&[u8]>) -> usize {
         upper
             .map_or(self.len(), |upper| self.root.count_below(upper))

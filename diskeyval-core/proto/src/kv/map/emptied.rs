@@ -1,7 +1,7 @@
 //! A map that is read once, from its first key to its last, and dropped on the way.
 //!
-//! Leaves that no clone shares are freed one by one, not all at once at the end. And a leaf that was read is no longer
-//! shared, so the thread that changes the original map need not copy it.
+//! Leaves that no clone shares are freed one by one, not all at once at the end. And a leaf that
+//! was read is no longer shared, so the thread that changes the original map need not copy it.
 
 use alloc::sync::Arc;
 use alloc::vec::{self, Vec};
@@ -10,7 +10,11 @@ use super::{INNER_WIDTH, Kind, LEAF_WIDTH, Leaf, Map, Node, Pair, Value, Version
 
 /// The part of a map that was not read yet.
 #[derive(Clone)]
-pub(crate) struct Emptied<V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
+pub(crate) struct Emptied<
+    V = Versioned,
+    const LEAF: usize = LEAF_WIDTH,
+    const INNER: usize = INNER_WIDTH,
+> {
     /// For each inner node on the way to the leaf, the children that are still to come.
     ahead: Vec<vec::IntoIter<Node<V, LEAF, INNER>>>,
     /// The leaf that is being read.
@@ -43,7 +47,9 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
                     self.read_count = 0;
                     return Some(());
                 }
-                Some(Kind::Inner(inner)) => self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter()),
+                Some(Kind::Inner(inner)) => {
+                    self.ahead.push(Arc::unwrap_or_clone(inner.children).into_iter())
+                }
                 None => _ = self.ahead.pop(),
             }
         }

@@ -1,4 +1,5 @@
-//! The search structure of a node: the common prefix of its keys, and the *head* of each key, which is its next few bytes.
+//! The search structure of a node: the common prefix of its keys, and the *head* of each key, which
+//! is its next few bytes.
 
 use super::prefix::Prefix;
 
@@ -34,13 +35,14 @@ pub(super) trait Suffixes {
 
 /// The heads of at most `N` keys that ascend strictly.
 ///
-/// A search compares the heads, which lie side by side. It reads a key only where the heads are equal, since keys are seldom in a
-/// cache.
+/// A search compares the heads, which lie side by side. It reads a key only where the heads are
+/// equal, since keys are seldom in a cache.
 ///
 /// Invariants, checked by `check`:
 ///
 /// 1. All keys start with `prefix`. They may have more in common.
-/// 2. `heads[i]` is the head of what follows the prefix in key `i`. The rest of `heads` is `H::MAX`.
+/// 2. `heads[i]` is the head of what follows the prefix in key `i`. The rest of `heads` is
+///    `H::MAX`.
 #[derive(Clone, Hash)]
 pub(super) struct Heads<H, const N: usize> {
     prefix: Prefix,
@@ -56,10 +58,15 @@ impl<H: Head, const N: usize> Heads<H, N> {
         &self.prefix
     }
 
-    /// Searches `len` keys. Returns `Ok` with the index of the key, or `Err` with the index at which to
-    /// insert it.
+    /// Searches `len` keys. Returns `Ok` with the index of the key, or `Err` with the index at
+    /// which to insert it.
     #[inline(always)]
-    pub(super) fn find(&self, key: &[u8], len: usize, keys: &impl Suffixes) -> Result<usize, usize> {
+    pub(super) fn find(
+        &self,
+        key: &[u8],
+        len: usize,
+        keys: &impl Suffixes,
+    ) -> Result<usize, usize> {
         let Some(prefix_len) = self.prefix.length_in(key) else {
             return Err(if *key < *self.prefix { 0 } else { len });
         };
@@ -86,7 +93,8 @@ impl<H: Head, const N: usize> Heads<H, N> {
         keys: &impl Suffixes,
     ) -> Result<usize, usize> {
         let head = self.heads[first];
-        let mut end = first + self.heads[first..len].iter().take_while(|other| **other == head).count();
+        let mut end =
+            first + self.heads[first..len].iter().take_while(|other| **other == head).count();
         while first < end {
             let middle = first.midpoint(end);
             match keys.suffix(middle).cmp(wanted) {
@@ -98,8 +106,8 @@ impl<H: Head, const N: usize> Heads<H, N> {
         Err(first)
     }
 
-    /// Loads the prefix and all heads into the CPU cache, by one read of each cache line. The result means
-    /// nothing.
+    /// Loads the prefix and all heads into the CPU cache, by one read of each cache line. The
+    /// result means nothing.
     #[inline(always)]
     pub(super) fn prefetch(&self) -> u64 {
         let lines = (0..N).step_by(64 / size_of::<H>()).chain([N - 1]);
@@ -148,15 +156,17 @@ impl<H: Head, const N: usize> Heads<H, N> {
     }
 }
 
-/// Returns the eight bytes of a key from `from` on as a number that is ordered as they are. Missing bytes count as zeros, so
-/// different keys can have equal heads, and only the full keys distinguish them.
+/// Returns the eight bytes of a key from `from` on as a number that is ordered as they are. Missing
+/// bytes count as zeros, so different keys can have equal heads, and only the full keys distinguish
+/// them.
 fn head(key: &[u8], from: usize) -> u64 {
     const HEAD: usize = 8;
     let rest = &key[from..];
     if let Some(bytes) = rest.first_chunk::<HEAD>() {
         return u64::from_be_bytes(*bytes);
     }
-    // If the whole key has eight bytes, read its last eight at once: the shift drops the bytes before `from`.
+    // If the whole key has eight bytes, read its last eight at once: the shift drops the bytes
+    // before `from`.
     let bytes = match key.last_chunk::<HEAD>() {
         Some(bytes) => u64::from_be_bytes(*bytes),
         None => rest.iter().fold(0, |bytes, byte| bytes << 8 | u64::from(*byte)),

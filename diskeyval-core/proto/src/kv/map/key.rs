@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use crate::types::compact;
 
-/// A borrowed key. The key of a packed pair has two parts, since its leaf stores the common prefix once.
+/// A borrowed key. The key of a packed pair has two parts, since its leaf stores the common prefix
+/// once.
 #[derive(Clone, Copy, Debug)]
 pub struct Key<'a> {
     prefix: &'a [u8],

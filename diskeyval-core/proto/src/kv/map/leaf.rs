@@ -1,7 +1,8 @@
 //! A leaf of the B+tree that holds the keys.
 //!
-//! A *pair* is a key with its value. A small pair may be *packed*: it is a *record* in the one buffer of its leaf.
-//! Any other pair is *loose*: it keeps its own allocations, and its record is empty.
+//! A *pair* is a key with its value. A small pair may be *packed*: it is a *record* in the one
+//! buffer of its leaf. Any other pair is *loose*: it keeps its own allocations, and its record is
+//! empty.
 //!
 //! ```text
 //! records = record*                             in the order of the keys
@@ -9,10 +10,12 @@
 //! header  = u8 length of suffix, u64 number     little endian
 //! ```
 //!
-//! The *suffix* is the key without the prefix that all keys of the leaf share. `number` and `bytes` are the
-//! value ([`Slot::Packed`]): for the keys of programs, the revision and the bytes that were written.
+//! The *suffix* is the key without the prefix that all keys of the leaf share. `number` and `bytes`
+//! are the value ([`Slot::Packed`]): for the keys of programs, the revision and the bytes that were
+//! written.
 //!
-//! Packing halves the memory of a small pair. In return, a write beside a frozen state copies its whole leaf.
+//! Packing halves the memory of a small pair. In return, a write beside a frozen state copies its
+//! whole leaf.
 
 use alloc::vec::Vec;
 use core::{mem, ptr};
@@ -39,8 +42,8 @@ pub(crate) fn is_small(key_len: usize, value_len: usize) -> bool {
 
 /// A value in the form in which a leaf stores it. Writers choose the form, and readers get it back.
 pub(crate) enum Slot<'a, V> {
-    /// Copied into the buffer of the leaf. [`Value::unpack`] rebuilds the value from `number` and `bytes`.
-    /// The pair must be small ([`is_small`]).
+    /// Copied into the buffer of the leaf. [`Value::unpack`] rebuilds the value from `number` and
+    /// `bytes`. The pair must be small ([`is_small`]).
     Packed { number: u64, bytes: &'a [u8] },
     /// Cloned into the leaf, together with its whole key.
     Loose { key: &'a Bytes, value: &'a V },
@@ -56,12 +59,15 @@ pub(crate) struct Pair<'a, V, const N: usize = LEAF_WIDTH> {
 ///
 /// Invariants, checked by `check`:
 ///
-/// 1. The record of pair `i` lies between `ends[i - 1]` (0 for the first) and `ends[i]`, and the last one ends with the buffer.
-/// 2. A pair is loose exactly if its bit is set, and then its record is empty. `loose` has these pairs in order.
+/// 1. The record of pair `i` lies between `ends[i - 1]` (0 for the first) and `ends[i]`, and the
+///    last one ends with the buffer.
+/// 2. A pair is loose exactly if its bit is set, and then its record is empty. `loose` has these
+///    pairs in order.
 /// 3. Neither vector keeps much more memory than it uses.
 #[derive(Clone, Hash)]
 pub(super) struct Leaf<V, const N: usize> {
-    /// The common prefix of the keys, and the next four bytes of each key. Searches compare these first.
+    /// The common prefix of the keys, and the next four bytes of each key. Searches compare these
+    /// first.
     heads: Heads<u32, N>,
     /// For each pair, the offset in `records` at which its record ends.
     ends: [u16; N],
@@ -85,7 +91,12 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     /// Creates an empty leaf for keys that start with `prefix`.
     fn with_prefix(prefix: &[u8]) -> Self {
         // `loose_bits` has a bit for each pair, and each offset fits `u16`.
-        const { assert!(N < u32::BITS as usize && N * (HEADER_BYTES + MAX_PACKED_BYTES) <= u16::MAX as usize) };
+        const {
+            assert!(
+                N < u32::BITS as usize
+                    && N * (HEADER_BYTES + MAX_PACKED_BYTES) <= u16::MAX as usize
+            )
+        };
         Self {
             heads: Heads::new(prefix),
             ends: [0; N],
@@ -98,8 +109,11 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Creates a leaf from pairs in ascending order, with the longest prefix that their keys share.
     pub(super) fn from_pairs(pairs: &[Pair<'_, V, N>]) -> Self {
-        let (Some(first), Some(last)) = (pairs.first(), pairs.last()) else { return Self::default() };
-        let prefix: Vec<u8> = first.key().bytes().take(first.key().common_prefix_len(last.key())).collect();
+        let (Some(first), Some(last)) = (pairs.first(), pairs.last()) else {
+            return Self::default();
+        };
+        let prefix: Vec<u8> =
+            first.key().bytes().take(first.key().common_prefix_len(last.key())).collect();
         Self::from_pairs_with_prefix(pairs, &prefix)
     }
 
@@ -148,7 +162,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.len += 1;
     }
 
-    /// Removes all pairs, and keeps the memory. Invariant 3 does not hold until the leaf is filled again.
+    /// Removes all pairs, and keeps the memory. Invariant 3 does not hold until the leaf is filled
+    /// again.
     pub(super) fn clear(&mut self) {
         self.records.clear();
         self.loose.clear();
@@ -202,8 +217,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.store(index, key, slot);
     }
 
-    /// Replaces a pair by one with an equal key, and returns the previous value. If that value was packed,
-    /// `unpack` rebuilds it.
+    /// Replaces a pair by one with an equal key, and returns the previous value. If that value was
+    /// packed, `unpack` rebuilds it.
     #[inline(always)]
     pub(super) fn replace(
         &mut self,
@@ -214,11 +229,13 @@ impl<V: Value, const N: usize> Leaf<V, N> {
     ) -> V {
         let start = self.record_start(index);
         match (slot, &mut self.records[start..self.ends[index].into()]) {
-            // Loose replaces loose (an empty record). The key is replaced too, though it is equal: key and value are
-            // slices of one allocation, so the old key would keep the memory of the old value.
+            // Loose replaces loose (an empty record). The key is replaced too, though it is equal:
+            // key and value are slices of one allocation, so the old key would keep the memory of
+            // the old value.
             (Slot::Loose { key, value }, []) => {
                 let loose_index = self.count_loose_before(index);
-                let (_, previous) = mem::replace(&mut self.loose[loose_index], (key.clone(), value.clone()));
+                let (_, previous) =
+                    mem::replace(&mut self.loose[loose_index], (key.clone(), value.clone()));
                 return previous;
             }
             // Packed replaces packed of the same length: overwrite the record in place.
@@ -256,8 +273,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         value
     }
 
-    /// Returns the value of a pair. A loose pair is removed from `loose`; a packed pair keeps its record. The
-    /// caller then stores another value at this index, or removes the index.
+    /// Returns the value of a pair. A loose pair is removed from `loose`; a packed pair keeps its
+    /// record. The caller then stores another value at this index, or removes the index.
     fn take_value(&mut self, index: usize, unpack: impl FnOnce(u64, &[u8]) -> V) -> V {
         if let Some((_, number, bytes)) = parse_record(self.record(index)) {
             return unpack(number, bytes);
@@ -270,7 +287,8 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         value
     }
 
-    /// Stores a pair at an index. The key must already be in `heads`, and the index must have no loose pair.
+    /// Stores a pair at an index. The key must already be in `heads`, and the index must have no
+    /// loose pair.
     fn store(&mut self, index: usize, key: &[u8], slot: Slot<'_, V>) {
         match slot {
             Slot::Packed { number, bytes } => {
@@ -333,16 +351,19 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         &self.records[self.record_start(index)..self.ends[index].into()]
     }
 
-    /// Returns the number of loose pairs before a pair. For a loose pair, this is its index in `loose`.
+    /// Returns the number of loose pairs before a pair. For a loose pair, this is its index in
+    /// `loose`.
     fn count_loose_before(&self, index: usize) -> usize {
         (self.loose_bits & ((1 << index) - 1)).count_ones() as usize
     }
 
-    /// Loads the leaf into the CPU cache, without its records and loose pairs. The result means nothing: the
-    /// caller passes it to `black_box`, so that the compiler keeps the reads.
+    /// Loads the leaf into the CPU cache, without its records and loose pairs. The result means
+    /// nothing: the caller passes it to `black_box`, so that the compiler keeps the reads.
     #[inline(always)]
     pub(super) fn prefetch(&self) -> u64 {
-        self.heads.prefetch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
+        self.heads.prefetch()
+            ^ u64::from(self.ends[0] ^ self.ends[N - 1])
+            ^ self.records.len() as u64
     }
 
     /// Loads all records into the CPU cache, whose lines have 64 bytes. The result means nothing.
@@ -415,12 +436,14 @@ impl<'a, V: Value, const N: usize> Pair<'a, V, N> {
         }
     }
 
-    /// Returns the address of the leaf and the index in it, which together identify the pair in its map.
+    /// Returns the address of the leaf and the index in it, which together identify the pair in its
+    /// map.
     pub(crate) fn location(self) -> (usize, usize) {
         (ptr::from_ref(self.leaf).addr(), self.index)
     }
 
-    /// Loads the record, or the entry in [`Leaf::loose`], into the CPU cache. The result means nothing.
+    /// Loads the record, or the entry in [`Leaf::loose`], into the CPU cache. The result means
+    /// nothing.
     #[inline(always)]
     pub(super) fn prefetch(self) -> usize {
         match self.leaf.record(self.index) {
@@ -467,7 +490,8 @@ impl<V, const N: usize> Clone for Pair<'_, V, N> {
 
 impl<V, const N: usize> Copy for Pair<'_, V, N> {}
 
-/// Returns the suffix, the number and the bytes of a record, or `None` for the empty record of a loose pair.
+/// Returns the suffix, the number and the bytes of a record, or `None` for the empty record of a
+/// loose pair.
 #[inline(always)]
 fn parse_record(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
     let (&[suffix_len, number @ ..], rest) = record.split_first_chunk::<HEADER_BYTES>()?;
@@ -487,7 +511,10 @@ fn header(suffix_len: usize, number: u64) -> [u8; HEADER_BYTES] {
 
 /// Converts an offset in [`Leaf::records`] to the type in which [`Leaf::ends`] stores it.
 #[inline(always)]
-#[expect(clippy::cast_possible_truncation, reason = "`with_prefix` asserts that a full buffer fits")]
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "`with_prefix` asserts that a full buffer fits"
+)]
 fn to_offset(bytes: usize) -> u16 {
     bytes as u16
 }
@@ -499,8 +526,8 @@ fn size_class(bytes: usize) -> usize {
     (bytes + step - 1) & !(step - 1)
 }
 
-/// Returns `true` if a buffer should shrink. Without the margin of an eighth, a leaf at the boundary of two
-/// size classes would be copied by each write.
+/// Returns `true` if a buffer should shrink. Without the margin of an eighth, a leaf at the
+/// boundary of two size classes would be copied by each write.
 fn is_wasteful(capacity: usize, used: usize) -> bool {
     capacity > size_class(used + used / 8)
 }

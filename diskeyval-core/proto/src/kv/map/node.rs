@@ -23,8 +23,8 @@ pub(super) enum Kind<V, const LEAF: usize, const INNER: usize> {
     Inner(Inner<V, LEAF, INNER>),
 }
 
-/// An inner node. Its two parts are shared separately: only a split or a join of children changes the
-/// separators, so most writes after a clone need not copy them.
+/// An inner node. Its two parts are shared separately: only a split or a join of children changes
+/// the separators, so most writes after a clone need not copy them.
 #[derive(Clone, Hash)]
 pub(super) struct Inner<V, const LEAF: usize, const INNER: usize> {
     pub(super) separators: Arc<Separators<INNER>>,
@@ -78,8 +78,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Returns the leaf of a key for a change, and the path to it. Copies the nodes on the path that a clone
-    /// shares.
+    /// Returns the leaf of a key for a change, and the path to it. Copies the nodes on the path
+    /// that a clone shares.
     #[inline(always)]
     pub(super) fn leaf_mut(&mut self, key: &[u8]) -> (&mut Leaf<V, LEAF>, Path) {
         let mut node = self;
@@ -99,8 +99,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         }
     }
 
-    /// Updates the totals along a path, after the pair at `index` of its leaf was inserted or replaced.
-    /// Splits the nodes that are full now, and returns what was split off this node.
+    /// Updates the totals along a path, after the pair at `index` of its leaf was inserted or
+    /// replaced. Splits the nodes that are full now, and returns what was split off this node.
     ///
     /// `previous` is the replaced value, and `time` is the time of the new value.
     pub(super) fn record_insertion(
@@ -121,8 +121,10 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
             Kind::Leaf(_) => {}
             Kind::Inner(inner) => {
                 let path = Path { bits: path.bits - Self::BITS_PER_LEVEL, ..path };
-                let child =
-                    usize::try_from((path.children >> path.bits) & ((1 << Self::BITS_PER_LEVEL) - 1)).ok()?;
+                let child = usize::try_from(
+                    (path.children >> path.bits) & ((1 << Self::BITS_PER_LEVEL) - 1),
+                )
+                .ok()?;
                 let children = Arc::make_mut(&mut inner.children);
                 if let Some(split) = children[child].record_insertion(path, index, previous, time) {
                     inner.insert_child(child, split);
@@ -130,7 +132,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
                 if inner.children.len() > INNER {
                     let separators = inner.separators.keys().to_vec();
                     let children = inner.children.to_vec();
-                    let (left, split) = Self::split_children(separators, children, split_point(child, INNER));
+                    let (left, split) =
+                        Self::split_children(separators, children, split_point(child, INNER));
                     *self = left;
                     return split;
                 }
@@ -194,8 +197,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         match &mut self.kind {
             Kind::Leaf(leaf) => *leaf = Arc::new(Leaf::clone(leaf)),
             Kind::Inner(Inner { separators, children }) => {
-                for child in
-                    &mut Arc::make_mut(children)[separators.child_for(first)..=separators.child_for(last)]
+                for child in &mut Arc::make_mut(children)
+                    [separators.child_for(first)..=separators.child_for(last)]
                 {
                     child.copy_leaves(first, last);
                 }
@@ -205,8 +208,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
 
     /// Returns `true` if a node other than the root has fewer items than it may.
     ///
-    /// The limit is a quarter and not a half: two halves that were just split need not be merged again by the
-    /// next few removals, and a node that grows at its end can be split unevenly.
+    /// The limit is a quarter and not a half: two halves that were just split need not be merged
+    /// again by the next few removals, and a node that grows at its end can be split unevenly.
     pub(super) fn is_underfull(&self) -> bool {
         match &self.kind {
             Kind::Leaf(_) => self.len < min_items(LEAF),
@@ -215,16 +218,25 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     }
 
     /// Adds all items of the next node to this node. If they are too many, splits off half of them.
-    pub(super) fn join(&mut self, between: Separator, next: &Self) -> Option<Split<V, LEAF, INNER>> {
+    pub(super) fn join(
+        &mut self,
+        between: Separator,
+        next: &Self,
+    ) -> Option<Split<V, LEAF, INNER>> {
         let (joined, split) = match (&self.kind, &next.kind) {
             (Kind::Leaf(left), Kind::Leaf(right)) => {
                 let pairs: Vec<_> = left.pairs().chain(right.pairs()).collect();
-                Self::split_pairs(&pairs, if pairs.len() < LEAF { pairs.len() } else { pairs.len() / 2 })
+                Self::split_pairs(
+                    &pairs,
+                    if pairs.len() < LEAF { pairs.len() } else { pairs.len() / 2 },
+                )
             }
             (Kind::Inner(left), Kind::Inner(right)) => {
-                let separators = [left.separators.keys(), &[between], right.separators.keys()].concat();
+                let separators =
+                    [left.separators.keys(), &[between], right.separators.keys()].concat();
                 let children = [&left.children[..], &right.children[..]].concat();
-                let left_len = if children.len() <= INNER { children.len() } else { children.len() / 2 };
+                let left_len =
+                    if children.len() <= INNER { children.len() } else { children.len() / 2 };
                 Self::split_children(separators, children, left_len)
             }
             _ => unreachable!("neighbours are equally deep"),
@@ -233,8 +245,12 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         split
     }
 
-    /// Creates a leaf from the first `left_len` pairs, and a second leaf from the rest, if there is any.
-    fn split_pairs(pairs: &[Pair<'_, V, LEAF>], left_len: usize) -> (Self, Option<Split<V, LEAF, INNER>>) {
+    /// Creates a leaf from the first `left_len` pairs, and a second leaf from the rest, if there is
+    /// any.
+    fn split_pairs(
+        pairs: &[Pair<'_, V, LEAF>],
+        left_len: usize,
+    ) -> (Self, Option<Split<V, LEAF, INNER>>) {
         let (left, right) = pairs.split_at(left_len);
         let split = left.last().zip(right.first()).map(|(before, after)| Split {
             separator: separator(before.key(), after.key()),
@@ -243,8 +259,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         (Node::leaf(Leaf::from_pairs(left)), split)
     }
 
-    /// Creates an inner node from the first `left_len` children, and a second node from the rest, if there is
-    /// any.
+    /// Creates an inner node from the first `left_len` children, and a second node from the rest,
+    /// if there is any.
     fn split_children(
         mut separators: Vec<Separator>,
         mut children: Vec<Self>,
@@ -265,8 +281,12 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Kind<V, LEAF, INNER> {
             return u64::MAX;
         }
         match self {
-            Kind::Leaf(leaf) => leaf.pairs().map(Pair::slot).filter_map(Slot::time).fold(u64::MAX, u64::min),
-            Kind::Inner(inner) => inner.children.iter().map(|child| child.earliest).fold(u64::MAX, u64::min),
+            Kind::Leaf(leaf) => {
+                leaf.pairs().map(Pair::slot).filter_map(Slot::time).fold(u64::MAX, u64::min)
+            }
+            Kind::Inner(inner) => {
+                inner.children.iter().map(|child| child.earliest).fold(u64::MAX, u64::min)
+            }
         }
     }
 }
@@ -278,8 +298,8 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Inner<V, LEAF, INNER> {
         Arc::make_mut(&mut self.children).insert(index + 1, right);
     }
 
-    /// Joins the child at `index`, which has too few items, with a neighbour. If they have too many for one
-    /// node, both get half of them.
+    /// Joins the child at `index`, which has too few items, with a neighbour. If they have too many
+    /// for one node, both get half of them.
     fn refill(&mut self, index: usize) {
         let left = index.saturating_sub(1);
         let between = Arc::make_mut(&mut self.separators).remove(left);
@@ -306,8 +326,8 @@ fn make_unique<T: Clone>(part: &mut Arc<T>) -> &mut T {
     }
 }
 
-/// Returns the minimum number of items of a node other than the root, given its width. It is at least two, as
-/// an inner node needs.
+/// Returns the minimum number of items of a node other than the root, given its width. It is at
+/// least two, as an inner node needs.
 pub(super) const fn min_items(full: usize) -> usize {
     assert!(full >= 8);
     full / 4
@@ -315,8 +335,8 @@ pub(super) const fn min_items(full: usize) -> usize {
 
 /// Returns how many items a full node keeps when an insertion at `index` splits it.
 ///
-/// That is usually half of them. But keys that come in ascending order only ever go to the end, and would
-/// leave all nodes half empty.
+/// That is usually half of them. But keys that come in ascending order only ever go to the end, and
+/// would leave all nodes half empty.
 const fn split_point(index: usize, full: usize) -> usize {
     if index + 1 == full { full - min_items(full) } else { full / 2 }
 }

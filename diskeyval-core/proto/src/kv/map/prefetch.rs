@@ -1,4 +1,5 @@
-//! Prefetching: loads the memory of several keys into the CPU cache at once, before they are written one after the other.
+//! Prefetching: loads the memory of several keys into the CPU cache at once, before they are
+//! written one after the other.
 
 use core::hint::black_box;
 
@@ -8,14 +9,18 @@ use crate::types::PREFETCH_BATCH;
 impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     /// Loads what the next write to one key will read into the CPU cache.
     pub(crate) fn prefetch_one(&self, key: &[u8]) {
-        black_box(self.root.leaf_for(key).guess(key).map(|pair| (pair.prefetch(), pair.prefetch_loose())));
+        black_box(
+            self.root.leaf_for(key).guess(key).map(|pair| (pair.prefetch(), pair.prefetch_loose())),
+        );
     }
 
-    /// Loads what the next writes to these keys will read into the CPU cache, for at most [`PREFETCH_BATCH`] keys.
+    /// Loads what the next writes to these keys will read into the CPU cache, for at most
+    /// [`PREFETCH_BATCH`] keys.
     ///
-    /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its pair,
-    /// then for a loose value. Here the processor waits for all keys at the same time. Each loop waits for
-    /// one kind of memory, and is short, so that the processor sees all of its reads at once.
+    /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its
+    /// pair, then for a loose value. Here the processor waits for all keys at the same time. Each
+    /// loop waits for one kind of memory, and is short, so that the processor sees all of its reads
+    /// at once.
     pub(crate) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         // For each key, the node that its search has reached.
         let mut cursors = [(&self.root, &[][..]); PREFETCH_BATCH];
@@ -34,7 +39,9 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
                     *node = &inner.children[inner.separators.child_for(key)];
                 }
             }
-            black_box(cursors.iter().filter(|(node, _)| matches!(node.kind, Kind::Leaf(_))).count());
+            black_box(
+                cursors.iter().filter(|(node, _)| matches!(node.kind, Kind::Leaf(_))).count(),
+            );
             for (node, _) in &*cursors {
                 match &node.kind {
                     Kind::Inner(inner) => black_box(inner.separators.heads.prefetch()),

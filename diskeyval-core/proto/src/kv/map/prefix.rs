@@ -6,8 +6,8 @@ use core::ops::Deref;
 /// The length of the longest prefix that needs no allocation.
 const MAX_INLINE_BYTES: usize = 22;
 
-/// A byte string that needs no memory of its own if it is short. Every search compares it, and another allocation would
-/// rarely be in a cache.
+/// A byte string that needs no memory of its own if it is short. Every search compares it, and
+/// another allocation would rarely be in a cache.
 #[derive(Clone, Hash)]
 pub(super) enum Prefix {
     /// The length, and the bytes.

@@ -12,7 +12,12 @@ const WALK_BATCH: usize = 8;
 
 /// What is left of the pairs between two bounds, in the order of the keys.
 #[derive(Clone)]
-pub(crate) struct Range<'a, V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
+pub(crate) struct Range<
+    'a,
+    V = Versioned,
+    const LEAF: usize = LEAF_WIDTH,
+    const INNER: usize = INNER_WIDTH,
+> {
     front: Position<'a, V, LEAF, INNER>,
     back: Position<'a, V, LEAF, INNER>,
 }
@@ -29,8 +34,9 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Range<'a, V, LEAF, INN
         ptr::eq(self.front.leaf, self.back.leaf)
     }
 
-    /// Calls `each` with one pair after the other, until it breaks. This is quicker than the iterator: [`WALK_BATCH`] leaves are
-    /// prefetched together, so the processor waits for all of their memory at the same time.
+    /// Calls `each` with one pair after the other, until it breaks. This is quicker than the
+    /// iterator: [`WALK_BATCH`] leaves are prefetched together, so the processor waits for all of
+    /// their memory at the same time.
     #[inline]
     pub(crate) fn walk(mut self, mut each: impl FnMut(Pair<'a, V, LEAF>) -> ControlFlow<()>) {
         let mut batch = Vec::with_capacity(WALK_BATCH);
@@ -72,7 +78,9 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Iterator for Range<'a,
     }
 }
 
-impl<V: Value, const LEAF: usize, const INNER: usize> DoubleEndedIterator for Range<'_, V, LEAF, INNER> {
+impl<V: Value, const LEAF: usize, const INNER: usize> DoubleEndedIterator
+    for Range<'_, V, LEAF, INNER>
+{
     fn next_back(&mut self) -> Option<Self::Item> {
         loop {
             let last = self.in_one_leaf();
@@ -102,7 +110,8 @@ struct Position<'a, V, const LEAF: usize, const INNER: usize> {
 }
 
 impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, INNER> {
-    /// Returns the position before the first key that is not less than `key`. `None` means after all keys.
+    /// Returns the position before the first key that is not less than `key`. `None` means after
+    /// all keys.
     fn before(root: &'a Node<V, LEAF, INNER>, key: Option<&[u8]>) -> Self {
         Self::below(Vec::new(), root, key)
     }
@@ -116,7 +125,8 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
         loop {
             match &node.kind {
                 Kind::Inner(inner) => {
-                    let index = key.map_or(inner.children.len() - 1, |key| inner.separators.child_for(key));
+                    let index =
+                        key.map_or(inner.children.len() - 1, |key| inner.separators.child_for(key));
                     path.push((&inner.children, index));
                     node = &inner.children[index];
                 }

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use super::Key;
 use super::heads::{Heads, Suffixes};
 
-/// The start of a key, just long enough to distinguish two neighbours. It is a copy: a slice of the key would
-/// keep the key's allocation, and the value in it, alive after the pair is gone.
+/// The start of a key, just long enough to distinguish two neighbours. It is a copy: a slice of the
+/// key would keep the key's allocation, and the value in it, alive after the pair is gone.
 pub(super) type Separator = Arc<[u8]>;
 
 /// Returns the shortest key that is greater than `before` and not greater than `after`.
@@ -23,13 +23,16 @@ pub(super) struct Separators<const N: usize> {
 }
 
 impl<const N: usize> Separators<N> {
-    /// The number of separators by which a full vector grows. Doubling would leave a third of it unused.
+    /// The number of separators by which a full vector grows. Doubling would leave a third of it
+    /// unused.
     const GROWTH: usize = 4;
 
     pub(super) fn new(mut keys: Vec<Separator>) -> Self {
         keys.shrink_to_fit();
         let prefix = match (keys.first(), keys.last()) {
-            (Some(first), Some(last)) => &first[..Key::from(&first[..]).common_prefix_len(last[..].into())],
+            (Some(first), Some(last)) => {
+                &first[..Key::from(&first[..]).common_prefix_len(last[..].into())]
+            }
             _ => &[],
         };
         let mut heads = Heads::new(prefix);

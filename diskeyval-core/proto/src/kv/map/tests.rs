@@ -110,7 +110,8 @@ fn keys_come_in_the_order_of_their_bytes() {
 /// All of them have equal heads.
 #[test]
 fn keys_that_differ_late_are_told_apart() {
-    let keys: Vec<Bytes> = (0..64 * 1024).step_by(1000).map(|len| Bytes::from(vec![0; len])).collect();
+    let keys: Vec<Bytes> =
+        (0..64 * 1024).step_by(1000).map(|len| Bytes::from(vec![0; len])).collect();
     let mut map = Small::default();
     for (revision, key) in (0..).zip(&keys) {
         map.put(key.clone(), value(revision));
@@ -128,8 +129,9 @@ fn keys_that_differ_late_are_told_apart() {
 fn a_range_ends_before_its_upper_bound() {
     let map = filled::<8, 8>(0..1000);
     let range = |lower, upper| map.range(&number(lower), Some(&number(upper)));
-    let revisions =
-        |range: Range<'_, Versioned, 8, 8>| range.map(|pair| pair.found().revision).collect::<Vec<_>>();
+    let revisions = |range: Range<'_, Versioned, 8, 8>| {
+        range.map(|pair| pair.found().revision).collect::<Vec<_>>()
+    };
     assert_eq!(revisions(range(10, 13)), [10, 11, 12]);
     assert!(range(100, 900).rev().map(|pair| pair.found().revision).eq((100..900).rev()));
     assert!(revisions(range(10, 10)).is_empty());
@@ -227,18 +229,20 @@ enum Step {
     /// Removes so many keys from the first one on that is not less: empties whole nodes.
     Cut(Bytes, usize),
     Get(Bytes),
-    /// Reads between two keys from both ends by turns: forwards where a bit is set, or else backwards.
+    /// Reads between two keys from both ends by turns: forwards where a bit is set, or else
+    /// backwards.
     Range(Bytes, Option<Bytes>, u64),
     Clone,
     /// Goes on with an older clone in place of the newest map.
     GoBack(prop::sample::Index),
 }
 
-/// Keys of few different bytes, so that many collide, share prefixes, or are prefixes of each other. Some differ
-/// only after more bytes than a head has.
+/// Keys of few different bytes, so that many collide, share prefixes, or are prefixes of each
+/// other. Some differ only after more bytes than a head has.
 fn key() -> impl Strategy<Value = Bytes> {
     let few = || prop::collection::vec(prop::sample::select(vec![0, 1, b'a', 0xff]), 0..6);
-    let long = (prop::sample::select(vec![0, b'a']), prop_oneof![6..30_usize, 245..260_usize], few());
+    let long =
+        (prop::sample::select(vec![0, b'a']), prop_oneof![6..30_usize, 245..260_usize], few());
     prop_oneof![
         2 => few().prop_map(Bytes::from),
         2 => (0..600_u32).prop_map(number),
@@ -276,8 +280,9 @@ fn same_range<const LEAF: usize, const INNER: usize>(
     upper: Option<&[u8]>,
     turns: u64,
 ) {
-    let mut expected =
-        oracle.iter().filter(|(key, _)| lower <= &key[..] && upper.is_none_or(|upper| &key[..] < upper));
+    let mut expected = oracle
+        .iter()
+        .filter(|(key, _)| lower <= &key[..] && upper.is_none_or(|upper| &key[..] < upper));
     let mut range = map.range(lower, upper);
     for turn in 0.. {
         let forwards = turns >> (turn % 64) & 1 == 1;
@@ -309,13 +314,16 @@ fn run<const LEAF: usize, const INNER: usize>(steps: Vec<Step>) {
             Step::Remove(key) => assert_eq!(map.remove(&key), oracle.remove(&key)),
             Step::CopyLeaves(first, last) => map.copy_leaves(&first, &last),
             Step::Cut(from, count) => {
-                let keys: Vec<Bytes> = oracle.range(from..).take(count).map(|(key, _)| key.clone()).collect();
+                let keys: Vec<Bytes> =
+                    oracle.range(from..).take(count).map(|(key, _)| key.clone()).collect();
                 for key in keys {
                     assert_eq!(map.remove(&key), oracle.remove(&key));
                 }
             }
             Step::Get(key) => assert_eq!(map.value(&key).as_ref(), oracle.get(&key)),
-            Step::Range(lower, upper, turns) => same_range(&map, &oracle, &lower, upper.as_deref(), turns),
+            Step::Range(lower, upper, turns) => {
+                same_range(&map, &oracle, &lower, upper.as_deref(), turns)
+            }
             Step::Clone => clones.push((map.clone(), oracle.clone())),
             Step::GoBack(which) => {
                 let older = which.get(&clones).clone();
@@ -347,7 +355,10 @@ fn run<const LEAF: usize, const INNER: usize>(steps: Vec<Step>) {
 }
 
 /// Reads a map to its end while it is let go.
-fn same_emptied<const LEAF: usize, const INNER: usize>(map: Map<Versioned, LEAF, INNER>, oracle: &Oracle) {
+fn same_emptied<const LEAF: usize, const INNER: usize>(
+    map: Map<Versioned, LEAF, INNER>,
+    oracle: &Oracle,
+) {
     let mut left = Emptied::new(map);
     for expected in oracle.clone() {
         assert_eq!(left.next().map(Pair::to_owned), Some(expected));
@@ -443,6 +454,9 @@ fn copied_leaves_have_new_memory() {
     let before = [11, 301, 601, 901].map(|key| (key, address(&map, key)));
     let frozen = map.clone();
     map.copy_leaves(&number(301), &number(601));
-    assert_eq!(before.map(|(key, before)| address(&map, key) != before), [false, true, true, false]);
+    assert_eq!(
+        before.map(|(key, before)| address(&map, key) != before),
+        [false, true, true, false]
+    );
     assert!(map.pairs().eq(frozen.pairs()));
 }

@@ -11,7 +11,8 @@ use super::{Decoder, NotASnapshot};
 use crate::kv::expiries::{ExpiriesLoader, KeyExpiry};
 use crate::types::{ClusterId, EntryId, KeyRange};
 
-/// Accepts exactly the bytes that a [`Decoder`] accepts. It holds one pair at a time, and the wanted ones until they are taken.
+/// Accepts exactly the bytes that a [`Decoder`] accepts. It holds one pair at a time, and the
+/// wanted ones until they are taken.
 #[derive(Debug)]
 pub(crate) struct Skimmer(Decoder);
 
@@ -46,7 +47,10 @@ pub(super) struct Skim {
 impl Skimmer {
     /// Creates a skimmer that returns the pairs of a range, or none.
     pub(crate) fn new(wanted: Option<KeyRange>) -> Skimmer {
-        Skimmer(Decoder { skim: Some(Box::new(Skim { wanted, ..Skim::default() })), ..Decoder::default() })
+        Skimmer(Decoder {
+            skim: Some(Box::new(Skim { wanted, ..Skim::default() })),
+            ..Decoder::default()
+        })
     }
 
     /// Reads the next bytes.
@@ -64,7 +68,8 @@ impl Skimmer {
         self.0.is_done()
     }
 
-    /// Returns the wanted pairs since the last call. Only the end of the snapshot shows whether they are intact.
+    /// Returns the wanted pairs since the last call. Only the end of the snapshot shows whether
+    /// they are intact.
     pub(in crate::kv) fn take_pairs(&mut self) -> Vec<SkimmedPair> {
         self.0.skim.as_mut().map(|skim| mem::take(&mut skim.found)).unwrap_or_default()
     }
@@ -72,12 +77,17 @@ impl Skimmer {
     /// Returns what the snapshot has, if it is complete.
     pub(crate) fn finish(self) -> Result<Skimmed, NotASnapshot> {
         let keys = self.0.skim.as_ref().map_or(0, |skim| skim.keys);
-        self.0.finish().map(|empty| Skimmed { last: empty.last, cluster: empty.genesis.cluster, keys })
+        self.0.finish().map(|empty| Skimmed {
+            last: empty.last,
+            cluster: empty.genesis.cluster,
+            keys,
+        })
     }
 }
 
 impl Skim {
-    /// Takes the next pair. Returns `false` if it is out of order, or its lease does not exist or is full.
+    /// Takes the next pair. Returns `false` if it is out of order, or its lease does not exist or
+    /// is full.
     pub(super) fn take(
         &mut self,
         key: &[u8],
@@ -86,7 +96,8 @@ impl Skim {
         expiries: &mut ExpiriesLoader,
     ) -> bool {
         let expires_at = expiry.and_then(|expiry| expiries.skim(key, expiry));
-        if expires_at.is_some() != expiry.is_some() || (self.keys > 0 && key <= &self.last_key[..]) {
+        if expires_at.is_some() != expiry.is_some() || (self.keys > 0 && key <= &self.last_key[..])
+        {
             return false;
         }
         self.keys += 1;
@@ -94,7 +105,13 @@ impl Skim {
         if self.wanted.as_ref().is_some_and(|wanted| wanted.contains(key)) {
             let [key, value] = [key, value].map(Bytes::copy_from_slice);
             let has_lease = matches!(expiry, Some(KeyExpiry::With(_)));
-            self.found.push(SkimmedPair { key, value, expires_at, has_lease, time: expiries.time() });
+            self.found.push(SkimmedPair {
+                key,
+                value,
+                expires_at,
+                has_lease,
+                time: expiries.time(),
+            });
         }
         true
     }

@@ -9,7 +9,8 @@ use crate::types::{
 };
 
 fn genesis() -> Genesis {
-    let seat = |name, bound| Seat { id: NodeId::new(name).expect("a good name"), bound, address: None };
+    let seat =
+        |name, bound| Seat { id: NodeId::new(name).expect("a good name"), bound, address: None };
     let seats = vec![seat("a", Some(Incarnation(1))), seat("b", None)];
     Genesis { cluster: ClusterId(7), storage: StorageKind::Disk, members: Membership::of(seats) }
 }
@@ -23,7 +24,10 @@ fn founded() -> Machine {
     let mut machine = Machine::default();
     machine.apply(Index(1), Payload::Genesis(genesis()));
     let node = NodeId::new("a").expect("a good name");
-    machine.apply(Index(2), Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 5 }));
+    machine.apply(
+        Index(2),
+        Payload::OpenSession(Owner { node, incarnation: Incarnation(1), boot: 5 }),
+    );
     machine
 }
 
@@ -68,15 +72,24 @@ fn assert_same(left: &Snapshot, right: &Snapshot) {
         (right.last, &right.genesis, right.configuration)
     );
     let (left, right) = (&left.machine, &right.machine);
-    assert_eq!((left.applied(), left.hash(), left.keys()), (right.applied(), right.hash(), right.keys()));
-    assert!(left.map().iter().map(|pair| pair.to_owned()).eq(right.map().iter().map(|pair| pair.to_owned())));
+    assert_eq!(
+        (left.applied(), left.hash(), left.keys()),
+        (right.applied(), right.hash(), right.keys())
+    );
+    assert!(
+        left.map()
+            .iter()
+            .map(|pair| pair.to_owned())
+            .eq(right.map().iter().map(|pair| pair.to_owned()))
+    );
     assert_eq!(left.members(), right.members());
     assert_eq!(left.sessions().owner(2), right.sessions().owner(2));
 }
 
 #[test]
 fn the_smallest_snapshot_and_every_cut_of_a_small_one() {
-    for writes in [&[][..], &[(b"k".to_vec(), b"v".to_vec()), (vec![], vec![]), (b"l".to_vec(), vec![9; 40])]]
+    for writes in
+        [&[][..], &[(b"k".to_vec(), b"v".to_vec()), (vec![], vec![]), (b"l".to_vec(), vec![9; 40])]]
     {
         let snapshot = frozen(machine(writes));
         let bytes = bytes_of(snapshot.clone(), 64);
@@ -133,7 +146,8 @@ fn sessions_and_their_answers_survive() {
 #[test]
 fn a_corrupted_state_is_not_written_to_a_snapshot() {
     let machine = machine(&[(b"k".to_vec(), b"v".to_vec())]);
-    let sessions = Sessions::from_table(machine.sessions().table().clone(), 3).expect("a good table");
+    let sessions =
+        Sessions::from_table(machine.sessions().table().clone(), 3).expect("a good table");
     let wrong = machine.map_hash().wrapping_add(1);
     let corrupted = Machine::restored(
         (Index(3), Level::One),
@@ -151,10 +165,14 @@ fn a_corrupted_state_is_not_written_to_a_snapshot() {
 /// A stored value does not keep the receive buffer alive.
 #[test]
 fn a_pair_does_not_keep_the_buffer() {
-    let bytes =
-        bytes_of(frozen(machine(&[(b"k".to_vec(), b"v".to_vec()), (b"l".to_vec(), b"w".to_vec())])), 999);
+    let bytes = bytes_of(
+        frozen(machine(&[(b"k".to_vec(), b"v".to_vec()), (b"l".to_vec(), b"w".to_vec())])),
+        999,
+    );
     let machine = read(&[&bytes]).expect("all of it").machine;
-    let value = |key: &[u8]| machine.get(key).map(|found| found.value.as_ptr() as usize).unwrap_or_default();
+    let value = |key: &[u8]| {
+        machine.get(key).map(|found| found.value.as_ptr() as usize).unwrap_or_default()
+    };
     assert!(value(b"k").abs_diff(value(b"l")) > 1);
 }
 

@@ -1,17 +1,18 @@
-//! Checks the lengths and the checksum of a snapshot, and keeps none of its pairs. The encoder has checked the hash of the state.
+//! Checks the lengths and the checksum of a snapshot, and keeps none of its pairs. The encoder has
+//! checked the hash of the state.
 
 use alloc::vec::Vec;
 
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{
-    AT, Head, MAX_EXPIRY_BYTES, NEVER, NotASnapshot, PAIR_HEADER_BYTES, PREFIX_BYTES, WITH, read_pair_head,
-    read_prefix,
+    AT, Head, MAX_EXPIRY_BYTES, NEVER, NotASnapshot, PAIR_HEADER_BYTES, PREFIX_BYTES, WITH,
+    read_pair_head, read_prefix,
 };
 use crate::types::{ClusterId, Level};
 
-/// How much of the head is decoded at the first try; each further try doubles it. The stored length of the
-/// head may be corrupted, and claim the whole file.
+/// How much of the head is decoded at the first try; each further try doubles it. The stored length
+/// of the head may be corrupted, and claim the whole file.
 const FIRST_TRY_BYTES: usize = 64;
 
 /// Verifies a snapshot in chunks of any size. Its memory does not grow with the keys and values.
@@ -66,7 +67,8 @@ impl Verifier {
     /// Verifies the next bytes.
     pub(in crate::kv) fn push(&mut self, mut bytes: &[u8]) -> Result<(), NotASnapshot> {
         loop {
-            let skipped = split_off(&mut bytes, usize::try_from(self.skipped).unwrap_or(usize::MAX));
+            let skipped =
+                split_off(&mut bytes, usize::try_from(self.skipped).unwrap_or(usize::MAX));
             self.checksum.update(skipped);
             self.offset += skipped.len() as u64;
             self.skipped -= skipped.len() as u64;
@@ -137,7 +139,9 @@ impl Verifier {
                 };
                 self.next_item()
             }
-            Step::Checksum if self.held == self.checksum.digest128().to_le_bytes() => (Step::Done, 1),
+            Step::Checksum if self.held == self.checksum.digest128().to_le_bytes() => {
+                (Step::Done, 1)
+            }
             Step::Checksum => return Err(NotASnapshot::Changed),
             Step::Done => return Err(NotASnapshot::Malformed),
         };

@@ -53,7 +53,8 @@ impl Lent {
                 let (key, value) = if first.location == location {
                     &first.pair
                 } else {
-                    first.others.of_leaf(leaf).pairs[index].get_or_init(|| Box::new(pair.to_owned()))
+                    first.others.of_leaf(leaf).pairs[index]
+                        .get_or_init(|| Box::new(pair.to_owned()))
                 };
                 (key, value)
             }

@@ -15,7 +15,9 @@ use crate::kv::View;
 use crate::store::folder::Folder;
 use crate::store::{Origin, Record, Storage};
 use crate::testkit::id;
-use crate::types::{Command, Entry, FileName, Index, Instant, Owner, Seat, StorageKind, Term, Ticket, Write};
+use crate::types::{
+    Command, Entry, FileName, Index, Instant, Owner, Seat, StorageKind, Term, Ticket, Write,
+};
 
 mod given_up;
 mod looked_into;
@@ -28,8 +30,11 @@ const LAST: u64 = 20;
 const VALUE: usize = 1500;
 
 fn genesis() -> Genesis {
-    let seat =
-        |(name, bound): (&str, u128)| Seat { id: id(name), bound: Some(Incarnation(bound)), address: None };
+    let seat = |(name, bound): (&str, u128)| Seat {
+        id: id(name),
+        bound: Some(Incarnation(bound)),
+        address: None,
+    };
     let seats = [("n1", OWN.0), ("n2", 2), ("n3", 3)].map(seat).to_vec();
     Genesis { cluster: FORMER, storage: StorageKind::Disk, members: Membership::of(seats) }
 }
@@ -79,8 +84,8 @@ fn keep_state(folder: &mut Folder, store: &mut Storage, last: EntryId) {
     folder.settle(store);
 }
 
-/// Returns the directory of a killed node from a cluster of three. The log has several segments. With a
-/// snapshot, it begins after that.
+/// Returns the directory of a killed node from a cluster of three. The log has several segments.
+/// With a snapshot, it begins after that.
 fn directory(snapshot: Option<u64>) -> Folder {
     let mut folder = Folder::default();
     let mut store = folder.open(origin(), Duration::MAX);
@@ -103,8 +108,8 @@ fn state(entries: u64) -> Snapshot {
     Snapshot { last, genesis: genesis(), configuration, machine }
 }
 
-/// Recovers a directory with at most this many operations. Returns what was found, and the number of
-/// operations.
+/// Recovers a directory with at most this many operations. Returns what was found, and the number
+/// of operations.
 fn recover(folder: &mut Folder, most: usize) -> (Result<Option<Recovery>, NoRecovery>, usize) {
     recover_where(folder, most, |_| None)
 }
@@ -150,10 +155,13 @@ fn recover_where(
     }
 }
 
-/// Starts a node with its former peers, and runs it for a while. Returns `None` if its files are damaged.
+/// Starts a node with its former peers, and runs it for a while. Returns `None` if its files are
+/// damaged.
 fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
-    let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
-    let settings = config.expect("good names").persist("its disk").bootstrap().validate().expect("good");
+    let config =
+        Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
+    let settings =
+        config.expect("good names").persist("its disk").bootstrap().validate().expect("good");
     let mut node = Node::new(settings.with_small_segments(), core::mem::take(folder), 11);
     node.left = most;
     node.settle();
@@ -179,14 +187,16 @@ fn view(engine: &mut Engine) -> View {
     view.expect("it is always answered")
 }
 
-/// Checks that the node leads a new cluster alone, under a new incarnation, with everything up to this entry
-/// and nothing after it.
+/// Checks that the node leads a new cluster alone, under a new incarnation, with everything up to
+/// this entry and nothing after it.
 fn goes_on_alone(folder: &mut Folder, kept: u64) {
     let mut engine = start(folder, usize::MAX).expect("nothing is wrong with it");
     let view = view(&mut engine);
     let status = engine.status();
     assert!(engine.is_leader() && engine.is_ready(), "{status:?}");
-    assert!(status.cluster_id.is_some_and(|cluster| cluster != FORMER) && status.incarnation != OWN);
+    assert!(
+        status.cluster_id.is_some_and(|cluster| cluster != FORMER) && status.incarnation != OWN
+    );
     assert!(status.last_index > Index(kept + (1 << 40)));
     for index in 3..=LAST {
         let found = view.get(alloc::format!("k{index}").as_bytes());
@@ -206,17 +216,25 @@ fn an_intact_directory_is_recovered_to_its_last_entry_and_no_file_is_deleted() {
         let mut folder = directory(snapshot);
         let before = files_of(&folder);
         assert!(before.len() > 2, "{:?}", before.keys());
-        let report = recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
+        let report =
+            recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
         assert_eq!((report.node, report.former), (id("n1"), FORMER));
         assert_eq!((report.committed, report.kept), (Index(snapshot.unwrap_or(0)), Index(LAST)));
         assert_eq!((report.seen, report.left_out), (Index(LAST), Vec::new()));
         assert_eq!(report.revision, LAST + (1 << 40));
-        assert_eq!(folder.aside.iter().cloned().collect::<BTreeMap<_, _>>(), before, "as they were");
+        assert_eq!(
+            folder.aside.iter().cloned().collect::<BTreeMap<_, _>>(),
+            before,
+            "as they were"
+        );
         goes_on_alone(&mut folder, LAST);
         goes_on_alone(&mut folder, LAST);
         // A second recovery is refused.
         let again = recover(&mut folder, usize::MAX).0.expect_err("it is alone");
-        assert!(matches!(&again, NoRecovery::Nothing { why, .. } if why.contains("only voter")), "{again}");
+        assert!(
+            matches!(&again, NoRecovery::Nothing { why, .. } if why.contains("only voter")),
+            "{again}"
+        );
     }
 }
 
@@ -238,8 +256,8 @@ fn nothing_is_written_before_the_loss_is_accepted() {
     assert_eq!(folder, before);
 }
 
-/// A crash after each operation, and another during the start that follows. The node has either its former
-/// state with all data, or the new one, and no former file is lost.
+/// A crash after each operation, and another during the start that follows. The node has either its
+/// former state with all data, or the new one, and no former file is lost.
 #[test]
 fn a_crash_at_any_operation_leaves_the_former_cluster_or_the_new_one() {
     let whole = directory(Some(9));
@@ -256,11 +274,16 @@ fn a_crash_at_any_operation_leaves_the_former_cluster_or_the_new_one() {
             let status = engine.status();
             if status.cluster_id == Some(FORMER) {
                 former += 1;
-                assert_eq!((status.incarnation, status.last_index), (OWN, Index(LAST)), "{most}, {again}");
+                assert_eq!(
+                    (status.incarnation, status.last_index),
+                    (OWN, Index(LAST)),
+                    "{most}, {again}"
+                );
             } else {
                 next += 1;
                 let aside: BTreeMap<_, _> = folder.aside.iter().cloned().collect();
-                let is_there = |(file, bytes): (&FileName, &Vec<u8>)| aside.get(file) == Some(bytes);
+                let is_there =
+                    |(file, bytes): (&FileName, &Vec<u8>)| aside.get(file) == Some(bytes);
                 assert!(files_of(&whole).iter().all(is_there), "{most}, {again}");
                 assert_eq!(folder.aside.len(), whole.files.len() - 1, "each once: {most}, {again}");
                 assert!(engine.is_leader() && view(&mut engine).get(b"k20").is_some());
@@ -312,7 +335,8 @@ fn corruption_before_the_end_of_the_snapshot_loses_nothing_and_in_the_snapshot_e
     let mut folder = whole.clone();
     let spoilt = spoil(&mut folder, 9);
     assert!(start(&mut folder.clone(), usize::MAX).is_none(), "{spoilt}");
-    let report = recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
+    let report =
+        recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
     assert_eq!((report.kept, report.left_out.len()), (Index(LAST), 1), "{:?}", report.left_out);
     goes_on_alone(&mut folder, LAST);
 
@@ -326,8 +350,8 @@ fn corruption_before_the_end_of_the_snapshot_loses_nothing_and_in_the_snapshot_e
     assert_eq!(folder, before, "and nothing is touched");
 }
 
-/// Truncates, deletes or changes every file at some byte: the recovered state is always one that was written,
-/// up to some entry.
+/// Truncates, deletes or changes every file at some byte: the recovered state is always one that
+/// was written, up to some entry.
 #[test]
 fn a_recovery_after_any_damage_has_a_state_that_was_written() {
     let whole = directory(Some(9));
@@ -358,7 +382,9 @@ fn a_recovery_after_any_damage_has_a_state_that_was_written() {
 
 #[test]
 fn a_directory_that_cannot_be_recovered_is_refused_with_the_reason() {
-    let why = |folder: &Folder| recover(&mut folder.clone(), usize::MAX).0.expect_err("nothing").to_string();
+    let why = |folder: &Folder| {
+        recover(&mut folder.clone(), usize::MAX).0.expect_err("nothing").to_string()
+    };
     assert!(why(&Folder::default()).contains("check the path"));
     let mut without = directory(None);
     without.files.remove(&FileName::Superblock);
@@ -387,7 +413,8 @@ fn truncated_entries_do_not_count_as_lost() {
     write(&mut folder, &mut store, 1..=8);
     let _ = store.record(|| Record::Truncate { behind: Index(5) });
     folder.settle(&mut store);
-    let report = recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
+    let report =
+        recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
     assert_eq!((report.kept, report.seen, report.left_out), (Index(5), Index(5), Vec::new()));
     goes_on_alone(&mut folder, 5);
 }
@@ -405,7 +432,8 @@ fn the_learner_of_a_single_voter_can_be_recovered() {
         bytes: Entry::new(Term(1), payload).bytes,
     });
     let mut folder = Folder::of("n1", OWN, records);
-    let report = recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
+    let report =
+        recover(&mut folder, usize::MAX).0.expect("it can be").expect("all of it was done");
     assert_eq!(report.kept, Index(3));
     goes_on_alone(&mut folder, 3);
 }
@@ -433,7 +461,10 @@ fn a_recovery_on_a_full_disk_changes_nothing_or_is_completed_by_the_node() {
     let is_segment = |op: &DiskOp| matches!(op, DiskOp::Create { file: FileName::Segment(_), .. });
     let mut folder = whole.clone();
     let report = recover_within(&mut folder, usize::MAX, |op| !is_segment(op)).0;
-    assert_eq!(report.expect("the rest is its node's").expect("all of it was done").kept, Index(LAST));
+    assert_eq!(
+        report.expect("the rest is its node's").expect("all of it was done").kept,
+        Index(LAST)
+    );
     assert_eq!(folder.aside.len(), whole.files.len() - 1);
     goes_on_alone(&mut folder, LAST);
 }
@@ -445,8 +476,8 @@ fn kept_of(folder: &mut Folder) -> Recovery {
     report
 }
 
-/// The superblock is an older one that does not name the last segment. The node reports damage, but the
-/// recovery includes that segment.
+/// The superblock is an older one that does not name the last segment. The node reports damage, but
+/// the recovery includes that segment.
 #[test]
 fn an_outdated_superblock_is_reported_and_unnamed_segments_count() {
     for others in [&[("n2", 2), ("n3", 3)][..], &[]] {
@@ -481,7 +512,8 @@ fn a_failed_operation_leaves_the_former_cluster_or_the_new_one() {
     for failing in 0..count {
         let done = core::cell::Cell::new(0);
         let mut folder = whole.clone();
-        let told = recover_within(&mut folder, usize::MAX, |_| done.replace(done.get() + 1) != failing).0;
+        let told =
+            recover_within(&mut folder, usize::MAX, |_| done.replace(done.get() + 1) != failing).0;
         let mut engine = start(&mut folder, usize::MAX).expect("nothing is wrong with it");
         if engine.status().cluster_id == Some(FORMER) {
             former += 1;
@@ -494,19 +526,29 @@ fn a_failed_operation_leaves_the_former_cluster_or_the_new_one() {
     assert!(former > 5 && next > 5, "{former} times the former, {next} times the next");
 }
 
-/// Real disks return an error for a corrupted sector. That file is then left out, like a missing one.
+/// Real disks return an error for a corrupted sector. That file is then left out, like a missing
+/// one.
 #[test]
 fn a_file_that_cannot_be_read_is_left_out() {
     let mut folder = directory(Some(9));
-    let first = *folder.files.keys().find(|file| matches!(file, FileName::Segment(_))).expect("a segment");
+    let first =
+        *folder.files.keys().find(|file| matches!(file, FileName::Segment(_))).expect("a segment");
     let unreadable = move |op: &DiskOp| match op {
-        DiskOp::Read { file, .. } if *file == first => Some(DiskError::Failed("input/output error".into())),
+        DiskOp::Read { file, .. } if *file == first => {
+            Some(DiskError::Failed("input/output error".into()))
+        }
         _ => None,
     };
-    let report =
-        recover_where(&mut folder, usize::MAX, unreadable).0.expect("it can be").expect("all of it was done");
+    let report = recover_where(&mut folder, usize::MAX, unreadable)
+        .0
+        .expect("it can be")
+        .expect("all of it was done");
     assert_eq!((report.kept, report.left_out.len()), (Index(LAST), 1), "{:?}", report.left_out);
-    assert!(report.left_out[0].to_string().contains("input/output error"), "{}", report.left_out[0]);
+    assert!(
+        report.left_out[0].to_string().contains("input/output error"),
+        "{}",
+        report.left_out[0]
+    );
     goes_on_alone(&mut folder, LAST);
 }
 

@@ -13,8 +13,9 @@ fn id(name: &str) -> NodeId {
 
 /// A leader of two nodes in term 1 that has applied six entries and compacted the first four.
 fn released() -> Raft {
-    let settings =
-        Config::new("a").and_then(|c| c.peer("b", "localhost", 1)).and_then(|config| config.validate());
+    let settings = Config::new("a")
+        .and_then(|c| c.peer("b", "localhost", 1))
+        .and_then(|config| config.validate());
     let settings = settings.expect("a good configuration");
     let mut raft = Raft::new(&settings, Incarnation(1), Prng::new(Seed::from_u64(1)));
     raft.begin(Instant::ZERO);
@@ -64,7 +65,8 @@ fn append(raft: &mut Raft, prev: EntryId, terms: &[u64]) -> Vec<DurableMessage> 
         Entry::new(Term(*term), payload)
     };
     let entries = terms.iter().enumerate().map(entry).collect();
-    let received = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
+    let received =
+        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
     assert_eq!(received, Ok(()));
     let answers = settle(raft).into_iter().filter_map(|message| match message {
         Outgoing::DurableMessage(message) => Some(message),

@@ -9,24 +9,30 @@ use crate::io::{Answer, DiskDone, DiskError, DiskOp, Event, Origin, Read, Reques
 use crate::kv::{BackupReader, Scan};
 use crate::testkit::id;
 use crate::types::{
-    Batch, CloseReason, ClusterId, Command, ConnId, DialError, DialId, Expect, Fault, FileName, KeyRange,
-    MemberChange, Op, OpId, Outcome, Position, Ticket,
+    Batch, CloseReason, ClusterId, Command, ConnId, DialError, DialId, Expect, Fault, FileName,
+    KeyRange, MemberChange, Op, OpId, Outcome, Position, Ticket,
 };
 
 /// Returns an input of each kind, and a request of each kind.
 fn inputs() -> Vec<Input> {
-    let (conn, dial, op, key, read) = (ConnId(1), DialId(2), OpId(3), Bytes::from("key"), Read::Lease);
+    let (conn, dial, op, key, read) =
+        (ConnId(1), DialId(2), OpId(3), Bytes::from("key"), Read::Lease);
     let hex = include_str!("../../../tests/golden/backup.hex").lines().map(|line| &line[10..49]);
-    let digits: Vec<u32> = hex.flat_map(str::chars).filter_map(|digit| digit.to_digit(16)).collect();
-    let bytes: Vec<u8> =
-        digits.chunks(2).map(|pair| u8::try_from(pair[0] * 16 + pair[1]).expect("a byte")).collect();
+    let digits: Vec<u32> =
+        hex.flat_map(str::chars).filter_map(|digit| digit.to_digit(16)).collect();
+    let bytes: Vec<u8> = digits
+        .chunks(2)
+        .map(|pair| u8::try_from(pair[0] * 16 + pair[1]).expect("a byte"))
+        .collect();
     let mut backup = BackupReader::default();
     backup.push(&bytes).expect("a backup");
     let requests = [
         Request::Write(Command::set("key", "value")),
         Request::Write(Command::delete("key")),
         Request::Write(Command::compare_and_set("key", Expect::Revision(7), "value")),
-        Request::Batch(Batch::from([Op::add("n", -5), Op::check("key", Expect::Absent)]).independent()),
+        Request::Batch(
+            Batch::from([Op::add("n", -5), Op::check("key", Expect::Absent)]).independent(),
+        ),
         Request::Batch(Vec::new().into()),
         Request::Lease { handle: 4, ttl: Duration::from_millis(1500) },
         Request::EndLease { handle: 4 },
@@ -71,17 +77,27 @@ fn inputs() -> Vec<Input> {
         Input::Disk { op, result: Ok(listed) },
         Input::Listen { changes: true },
     ];
-    let ask =
-        |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
+    let ask = |(ticket, request)| Input::Ask {
+        ticket: Ticket(ticket),
+        request,
+        budget: Duration::from_secs(2),
+    };
     let dropped = [Input::Dropped { ticket: Ticket(1) }];
-    let usage = crate::types::MemoryUsage { resident_bytes: 1, cgroup_bytes: Some(2), available_bytes: 3 };
+    let usage =
+        crate::types::MemoryUsage { resident_bytes: 1, cgroup_bytes: Some(2), available_bytes: 3 };
     let (ttl, link) = (Duration::from_secs(1), crate::types::ChainLink { chain: 2, position: 1 });
-    let entry =
-        crate::io::LockEntry { handle: 5, ttl, queue: "q".into(), name: "n".into(), only_if_free: true };
-    let chained =
-        Batch::from(Op::set("k", "v")).with_placeholder(crate::types::Placeholder::Predecessor(link));
+    let entry = crate::io::LockEntry {
+        handle: 5,
+        ttl,
+        queue: "q".into(),
+        name: "n".into(),
+        only_if_free: true,
+    };
+    let chained = Batch::from(Op::set("k", "v"))
+        .with_placeholder(crate::types::Placeholder::Predecessor(link));
     let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
-    let query = crate::types::RangeQuery { range: KeyRange::prefix("f/"), reversed: true, limit: 3 };
+    let query =
+        crate::types::RangeQuery { range: KeyRange::prefix("f/"), reversed: true, limit: 3 };
     let further = [
         Input::Memory(usage),
         ask((99, Request::LookUp(vec!["k".into()], Vec::new(), read))),
@@ -99,7 +115,9 @@ fn inputs() -> Vec<Input> {
         ask((107, Request::LookUp(Vec::new(), vec![query], Read::AtLeast(9)))),
         ask((
             108,
-            Request::Batch([Op::check_count(KeyRange::prefix("f/"), 0..=9), Op::append("f/", "v")].into()),
+            Request::Batch(
+                [Op::check_count(KeyRange::prefix("f/"), 0..=9), Op::append("f/", "v")].into(),
+            ),
         )),
     ];
     others.into_iter().chain((1..).zip(requests).map(ask)).chain(dropped).chain(further).collect()
@@ -132,7 +150,10 @@ fn full_recordings_are_written_and_read_as_ever() {
         Effect::Send { conn, bytes: bytes.clone() },
         Effect::Disk { op: OpId(1), what: DiskOp::Write { file, at: 4096, parts: vec![bytes] } },
         Effect::Disk { op: OpId(2), what: DiskOp::Remove { file } },
-        Effect::Answer { ticket: Ticket(1), answer: Answer::Written(Ok(Outcome::Set { revision: 5 })) },
+        Effect::Answer {
+            ticket: Ticket(1),
+            answer: Answer::Written(Ok(Outcome::Set { revision: 5 })),
+        },
         Effect::Event(Event::Admitted),
         Effect::Halt { fault: Fault::Superseded },
     ];
@@ -179,7 +200,9 @@ fn flight_recordings_of_version_1_are_written_and_read_as_ever() {
         (Vec::new(), format!("{recording:?} {:?} {:?}\n", recording.taken(), recording.peers()));
     for (at, note) in recording.notes() {
         let (kind, line) = match &note {
-            Note::Sent(message) | Note::Received(message) => (message.kind(), format!("{message} {note:?}")),
+            Note::Sent(message) | Note::Received(message) => {
+                (message.kind(), format!("{message} {note:?}"))
+            }
             Note::Status(note) if note.status.leader.is_none() => continue,
             _ => ("", format!("{note:?}")),
         };
@@ -188,6 +211,7 @@ fn flight_recordings_of_version_1_are_written_and_read_as_ever() {
             text += &format!("{at} {line}\n");
         }
     }
-    let expected = golden(&format!("recording-{FLIGHT_VERSION}.flight.txt"), || text.clone().into_bytes());
+    let expected =
+        golden(&format!("recording-{FLIGHT_VERSION}.flight.txt"), || text.clone().into_bytes());
     assert_eq!(text, String::from_utf8_lossy(&expected));
 }

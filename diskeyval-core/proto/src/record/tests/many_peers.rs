@@ -64,7 +64,10 @@ fn arrivals(recording: &FlightRecording) -> Vec<u64> {
     let mut seconds = Vec::new();
     for (at, note) in recording.notes() {
         if let Note::Received(message) = note {
-            assert_eq!(recording.peers()[usize::from(message.peer)].as_str(), format!("p{}", at / 1_000_000));
+            assert_eq!(
+                recording.peers()[usize::from(message.peer)].as_str(),
+                format!("p{}", at / 1_000_000)
+            );
             seconds.push(at / 1_000_000);
         }
     }
@@ -85,7 +88,11 @@ fn a_new_peer_takes_the_number_of_the_oldest_that_is_gone() {
         assert_eq!(arrivals(&taken(&recorded.recorder)).last(), Some(&recorded.peers));
     }
     let mut later = taken(&recorded.recorder);
-    assert_eq!((later.peers().len(), later.peers()[0].as_str()), (256, "p1"), "p1 is still connected");
+    assert_eq!(
+        (later.peers().len(), later.peers()[0].as_str()),
+        (256, "p1"),
+        "p1 is still connected"
+    );
     assert_eq!(later.merge(earlier), Ok(()));
     assert_eq!(arrivals(&later).last(), Some(&1000));
 }

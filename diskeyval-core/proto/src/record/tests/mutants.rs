@@ -41,7 +41,9 @@ fn the_replay_names_the_rule_and_its_script_fails() {
         let script = to_script(open(&file).expect("a recording"), replay.turns(), 30).expect(name);
         let failure = std::panic::catch_unwind(|| drop(played(&script))).expect_err(&script);
         assert!(
-            failure.downcast_ref::<String>().is_some_and(|why| why.contains(&format!("breaks rule {rule} "))),
+            failure
+                .downcast_ref::<String>()
+                .is_some_and(|why| why.contains(&format!("breaks rule {rule} "))),
             "{name}"
         );
 

@@ -1,7 +1,8 @@
 //! Finds the ranges that contain a key: an interval tree.
 //!
-//! It is an AVL tree in the order of the ranges' starts. Each node knows the highest end below it, so a search skips the subtrees
-//! that end before the key. A search without a result takes a logarithmic number of steps, however the ranges overlap.
+//! It is an AVL tree in the order of the ranges' starts. Each node knows the highest end below it,
+//! so a search skips the subtrees that end before the key. A search without a result takes a
+//! logarithmic number of steps, however the ranges overlap.
 
 use alloc::boxed::Box;
 use core::cmp::Ordering;
@@ -35,7 +36,8 @@ impl<T: Copy + Ord> RangeIndex<T> {
     pub(super) fn insert(&mut self, range: &KeyRange, id: T) {
         let Some(node) = &mut self.0 else {
             let (children, reach) = ([RangeIndex(None), RangeIndex(None)], range.end().cloned());
-            return self.0 = Some(Box::new(Node { range: range.clone(), id, children, height: 1, reach }));
+            return self.0 =
+                Some(Box::new(Node { range: range.clone(), id, children, height: 1, reach }));
         };
         node.children[node.side_of(range, id).unwrap_or(RIGHT)].insert(range, id);
         self.balance();
@@ -53,7 +55,8 @@ impl<T: Copy + Ord> RangeIndex<T> {
         self.balance();
     }
 
-    /// Calls `found` for each range that contains the key. Returns the number of nodes that it has visited.
+    /// Calls `found` for each range that contains the key. Returns the number of nodes that it has
+    /// visited.
     pub(super) fn find(&self, key: &[u8], found: &mut impl FnMut(T)) -> u64 {
         let Some(node) = &self.0 else { return 0 };
         let is_before = |end: Option<&Bytes>| end.is_none_or(|end| key < &end[..]);
@@ -127,10 +130,9 @@ impl<T: Copy + Ord> Node<T> {
         let [left, right] = &self.children;
         self.height = 1 + left.height().max(right.height());
         let mut children = left.0.iter().chain(&right.0);
-        let reach = self
-            .range
-            .end()
-            .and_then(|own| children.try_fold(own, |most, child| Some(most.max(child.reach.as_ref()?))));
+        let reach = self.range.end().and_then(|own| {
+            children.try_fold(own, |most, child| Some(most.max(child.reach.as_ref()?)))
+        });
         // Compared by address: equal bytes of a removed range would keep its memory alive.
         let address = |end: &Bytes| end.as_ptr_range();
         if reach.map(address) != self.reach.as_ref().map(address) {

@@ -1,4 +1,5 @@
-//! One node whose peers are played by the script. `diskeyval replay --to-script` writes such scripts.
+//! One node whose peers are played by the script. `diskeyval replay --to-script` writes such
+//! scripts.
 
 use std::format;
 use std::vec::Vec;
@@ -15,8 +16,9 @@ use crate::transport::wire::write_raft;
 use crate::types::{Entry, EntryId, Index, Payload, Term};
 
 impl World {
-    /// Starts all nodes, lets `name` follow another one up to a fixed entry, and freezes the others. Its election timer is as late
-    /// as it can be, its links never time out, and it has to keep the rules of a single node.
+    /// Starts all nodes, lets `name` follow another one up to a fixed entry, and freezes the
+    /// others. Its election timer is as late as it can be, its links never time out, and it has to
+    /// keep the rules of a single node.
     pub(crate) fn alone(&mut self, name: &str) {
         let others: Vec<_> = self.nodes.keys().filter(|other| *other != name).cloned().collect();
         let seen = self.lines.len();
@@ -33,7 +35,13 @@ impl World {
         let (prev, commit) = (format!("prev={last}"), format!("commit={ALONE_UP_TO}"));
         self.tell(
             &others[0],
-            &["append", "t1", &prev, &commit, &format!("entries={}*t1", ALONE_UP_TO - last.index.0)],
+            &[
+                "append",
+                "t1",
+                &prev,
+                &commit,
+                &format!("entries={}*t1", ALONE_UP_TO - last.index.0),
+            ],
         );
         self.lines.truncate(seen);
         self.checks_rules = true;
@@ -43,10 +51,12 @@ impl World {
     pub(crate) fn tell(&mut self, peer: &str, words: &[&str]) {
         let name = self.alone.clone().expect("a node is alone");
         let engine = self.engine(&name).expect("it runs");
-        let (log, configuration) = (engine.status().cluster_id.expect("a cluster"), engine.members_at());
+        let (log, configuration) =
+            (engine.status().cluster_id.expect("a cluster"), engine.members_at());
         let number = |text: &str| text.trim_start_matches('t').parse::<u64>().expect("a number");
-        let field =
-            |key: &str| words.iter().find_map(|word| word.strip_prefix(key)?.strip_prefix('=')).expect(key);
+        let field = |key: &str| {
+            words.iter().find_map(|word| word.strip_prefix(key)?.strip_prefix('=')).expect(key)
+        };
         let index = |key: &str| Index(number(field(key)));
         let entry = |key: &str| {
             let (index, term) = field(key).split_once('@').expect("INDEX@TERM");
@@ -56,24 +66,39 @@ impl World {
         let (pre, mut entries) = (kind.starts_with("pre-"), Vec::new());
         let message = match kind.trim_start_matches("pre-") {
             "append" => {
-                for (count, term) in field("entries").split(',').filter_map(|run| run.split_once('*')) {
+                for (count, term) in
+                    field("entries").split(',').filter_map(|run| run.split_once('*'))
+                {
                     let bytes = Entry::new(Term(number(term)), Payload::Noop).bytes;
                     entries.extend((0..number(count)).map(|_| bytes.clone()));
                 }
-                let append =
-                    Append { term, log, configuration, prev: entry("prev"), commit: index("commit") };
+                let append = Append {
+                    term,
+                    log,
+                    configuration,
+                    prev: entry("prev"),
+                    commit: index("commit"),
+                };
                 Outgoing::LeaderMessage(LeaderMessage::Append(append), entries.len())
             }
-            "commit" => {
-                Outgoing::LeaderMessage(LeaderMessage::Commit { term, commit: Index(number(words[2])) }, 0)
-            }
-            "stored" => {
-                Outgoing::LeaderMessage(LeaderMessage::Stored { term, index: Index(number(words[2])) }, 0)
-            }
+            "commit" => Outgoing::LeaderMessage(
+                LeaderMessage::Commit { term, commit: Index(number(words[2])) },
+                0,
+            ),
+            "stored" => Outgoing::LeaderMessage(
+                LeaderMessage::Stored { term, index: Index(number(words[2])) },
+                0,
+            ),
             "heartbeat" => {
                 let (commit, round) = (index("commit"), index("round").0);
-                let heartbeat =
-                    Heartbeat { term, configuration, commit, round, compare_at: Index(0), verdict: None };
+                let heartbeat = Heartbeat {
+                    term,
+                    configuration,
+                    commit,
+                    round,
+                    compare_at: Index(0),
+                    verdict: None,
+                };
                 Outgoing::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), 0)
             }
             "timeout-now" => Outgoing::LeaderMessage(LeaderMessage::TimeoutNow { term }, 0),
@@ -92,9 +117,10 @@ impl World {
                 pre,
                 granted: words[2] == "granted",
             }),
-            "appended" => {
-                Outgoing::DurableMessage(DurableMessage::Appended { term, matched: index("matched") })
-            }
+            "appended" => Outgoing::DurableMessage(DurableMessage::Appended {
+                term,
+                matched: index("matched"),
+            }),
             "conflict" => Outgoing::DurableMessage(DurableMessage::Conflict {
                 term,
                 probed: index("probed"),

@@ -34,7 +34,8 @@ impl World {
 
     /// Resets the connections of a node, or those to one other node.
     pub(crate) fn reset(&mut self, node: &str, other: Option<&str>) {
-        for (conn, to) in self.conns(node).into_iter().filter(|(_, to)| other.is_none_or(|other| other == to))
+        for (conn, to) in
+            self.conns(node).into_iter().filter(|(_, to)| other.is_none_or(|other| other == to))
         {
             self.close(node, &to, conn, &CloseReason::Broken("reset".into()));
         }
@@ -43,7 +44,8 @@ impl World {
     /// Returns the connections of a node, each with the name of its peer.
     pub(super) fn conns(&self, name: &str) -> Vec<(ConnId, String)> {
         let conns = self.engines.conns(self.nodes[name].at);
-        let name_of = |at| self.nodes.iter().find(|(_, node)| node.at == at).map(|(name, _)| name.clone());
+        let name_of =
+            |at| self.nodes.iter().find(|(_, node)| node.at == at).map(|(name, _)| name.clone());
         conns.into_iter().map(|(conn, to)| (conn, name_of(to).expect("a node"))).collect()
     }
 
@@ -90,8 +92,12 @@ impl World {
         while let Some(word) = ear.next_word() {
             let line = format!("{from} {arrow} {to}  {word}");
             // A round is repeated at every heartbeat until it is confirmed.
-            let is_repeated =
-                self.lines.iter().rev().take_while(|line| is_of_round(line)).any(|said| *said == line);
+            let is_repeated = self
+                .lines
+                .iter()
+                .rev()
+                .take_while(|line| is_of_round(line))
+                .any(|said| *said == line);
             if self.all || !(word.is_routine() || is_repeated) {
                 self.say(line);
             }
@@ -115,7 +121,9 @@ impl World {
     }
 
     pub(super) fn hang_up(&mut self, name: &str, conn: ConnId) {
-        let Some((_, to)) = self.conns(name).into_iter().find(|(open, _)| *open == conn) else { return };
+        let Some((_, to)) = self.conns(name).into_iter().find(|(open, _)| *open == conn) else {
+            return;
+        };
         let [lost, _] = self.engines.close(conn, "end of stream");
         lost.into_iter().for_each(|bytes| self.say_frames(name, &to, bytes, "-x"));
     }
@@ -132,7 +140,8 @@ impl World {
 
     pub(super) fn fail_silent_dials(&mut self) {
         let now = self.engines.now;
-        let (due, later): (Vec<_>, Vec<_>) = self.silent.drain(..).partition(|(at, _, _)| *at <= now);
+        let (due, later): (Vec<_>, Vec<_>) =
+            self.silent.drain(..).partition(|(at, _, _)| *at <= now);
         self.silent = later;
         for (_, name, dial) in due {
             self.process(&name).inbox.push(Input::DialFailed { dial, why: DialError::Silent });

@@ -35,15 +35,23 @@ impl World {
                 "append_window" => config.limits.append_window = *value,
                 "max_uncommitted" => config.limits.max_uncommitted = *value,
                 "log_bytes" => config.limits.log_bytes = *value,
-                "memory_bytes" => config.limits.memory_bytes = Some(*value).filter(|bytes| *bytes > 0),
-                "state_bytes" => config.limits.state_bytes = Some(*value).filter(|bytes| *bytes > 0),
+                "memory_bytes" => {
+                    config.limits.memory_bytes = Some(*value).filter(|bytes| *bytes > 0)
+                }
+                "state_bytes" => {
+                    config.limits.state_bytes = Some(*value).filter(|bytes| *bytes > 0)
+                }
                 "max_writes" => config.limits.max_writes = *value,
                 "max_value" => config.limits.max_value = *value,
-                "max_clock_drift" => config.max_clock_drift = Some(u32::try_from(*value).expect("small")),
+                "max_clock_drift" => {
+                    config.max_clock_drift = Some(u32::try_from(*value).expect("small"))
+                }
                 "max_key" => config.limits.max_key = *value,
                 "applies_later" => applies_later = *value > 0,
                 "bootstrap" => config.bootstrap = *value > 0,
-                "election_timeout" => config.election_timeout = Duration::from_millis(*value as u64),
+                "election_timeout" => {
+                    config.election_timeout = Duration::from_millis(*value as u64)
+                }
                 "heartbeat" => config.heartbeat = Duration::from_millis(*value as u64),
                 "rpc_timeout" => config.rpc_timeout = Duration::from_millis(*value as u64),
                 other => panic!("no such option: {other}"),
@@ -59,7 +67,8 @@ impl World {
         settings.highest_protocol = self.node(name).highest_protocol;
         let seed = Seed::from_u64(self.starts);
         self.node(name).recorder = Some(FullRecorder::new(&settings, &seed));
-        self.node(name).rules = (self.alone.as_deref() == Some(name)).then(|| Rules::new(&settings));
+        self.node(name).rules =
+            (self.alone.as_deref() == Some(name)).then(|| Rules::new(&settings));
         self.process(name).engine = Some(match self.node(name).jitter {
             Some(jitter) => Engine::open_with_fixed_jitter(settings, seed, jitter),
             None => Engine::open(settings, seed),
@@ -67,7 +76,9 @@ impl World {
         self.node(name).frozen = false;
         self.turn(name);
         // The disk answers at once, so the node can complete its start.
-        while self.engine(name).is_some_and(Engine::is_opening) && !self.process(name).inbox.is_empty() {
+        while self.engine(name).is_some_and(Engine::is_opening)
+            && !self.process(name).inbox.is_empty()
+        {
             self.turn(name);
         }
     }

@@ -11,8 +11,8 @@ use crate::engine::Engine;
 use crate::io::{Input, LockEntry, Read, Request};
 use crate::script::{parse_span, print};
 use crate::types::{
-    Batch, ChainLink, Command, Expect, Expiry, KeyRange, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus,
-    NodeId, Op, Placeholder, key_in_queue,
+    Batch, ChainLink, Command, Expect, Expiry, KeyRange, LeaseId, MAX_OPERATIONS, MemberChange,
+    MemberStatus, NodeId, Op, Placeholder, key_in_queue,
 };
 
 /// The timeout of all requests in scripts.
@@ -31,8 +31,8 @@ pub(crate) fn compare_and_set(key: &str, old: &str, new: &str) -> Command {
     Command::CompareAndSet { key: key.to_string().into(), expect, value: new.to_string().into() }
 }
 
-/// Returns an operation of a batch: `k=v` sets, `k=v~5s` lets the key expire, `k=v~#7` gives it a lease, `n+5` adds, `-k` deletes,
-/// and `!k` checks that there is no such key.
+/// Returns an operation of a batch: `k=v` sets, `k=v~5s` lets the key expire, `k=v~#7` gives it a
+/// lease, `n+5` adds, `-k` deletes, and `!k` checks that there is no such key.
 pub(crate) fn operation(text: &str) -> Op {
     let (first, rest) = text.split_at(1);
     match (first, text.split_once('='), text.split_once('+')) {
@@ -68,7 +68,8 @@ impl World {
 
     pub(crate) fn set_expiring(&mut self, name: &str, count: usize, ttl: Duration) {
         let at = self.node(name).at;
-        let ops: Vec<Op> = (0..count).map(|key| Op::set(format!("e{key}"), "").expires(ttl)).collect();
+        let ops: Vec<Op> =
+            (0..count).map(|key| Op::set(format!("e{key}"), "").expires(ttl)).collect();
         for batch in ops.chunks(MAX_OPERATIONS) {
             self.engines.ask(at, Request::Batch(batch.to_vec().into()), BUDGET);
         }
@@ -110,7 +111,10 @@ impl World {
     }
 
     pub(crate) fn unlock(&mut self, name: &str, handle: u64, token: u64) {
-        self.ask(name, Request::Unlock(handle, key_in_queue(QUEUE.as_bytes(), LeaseId(token)), token));
+        self.ask(
+            name,
+            Request::Unlock(handle, key_in_queue(QUEUE.as_bytes(), LeaseId(token)), token),
+        );
     }
 
     pub(crate) fn spare(&mut self, name: &str, handle: u64) {
@@ -155,9 +159,10 @@ impl World {
             ["add", new] => MemberChange::AddLearner { member: member(new) },
             ["promote", who] => MemberChange::Promote { node: node(who) },
             ["remove", who] => MemberChange::Remove { node: node(who) },
-            ["address", who, at] => {
-                MemberChange::UpdateAddress { node: node(who), address: at.parse().expect("an address") }
-            }
+            ["address", who, at] => MemberChange::UpdateAddress {
+                node: node(who),
+                address: at.parse().expect("an address"),
+            },
             other => panic!("no such change: {other:?}"),
         };
         self.ask(name, Request::ChangeMembers { change });

@@ -1,7 +1,9 @@
-//! Keeps of a log only what its checks need, in memory that grows with its terms and not with its entries.
+//! Keeps of a log only what its checks need, in memory that grows with its terms and not with its
+//! entries.
 //!
-//! The checks (`fold.rs`, `replay.rs`) ask only whether an entry can be decoded, for its term, and for the cluster of a genesis.
-//! Consecutive entries that agree in these are a *run*, and one small entry stands in for all of them.
+//! The checks (`fold.rs`, `replay.rs`) ask only whether an entry can be decoded, for its term, and
+//! for the cluster of a genesis. Consecutive entries that agree in these are a *run*, and one small
+//! entry stands in for all of them.
 
 use alloc::vec::Vec;
 

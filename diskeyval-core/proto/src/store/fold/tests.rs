@@ -11,8 +11,8 @@ fn fold(base: EntryId, entries: &[EntryId]) -> Option<usize> {
     fold.take_entries_after_base().map(|entries| entries.len())
 }
 
-/// The segment that ended with the last entry of a leader's snapshot was removed. The entries after it may
-/// belong to another log.
+/// The segment that ended with the last entry of a leader's snapshot was removed. The entries after
+/// it may belong to another log.
 #[test]
 fn entries_that_cannot_follow_a_snapshot_are_not_used() {
     let id = EntryId::new;

@@ -4,7 +4,9 @@ use alloc::boxed::Box;
 
 use super::level_2::{state, written};
 use super::*;
-use crate::types::{Batch, ClientKey, ClientNumber, ClientWrite, LeaseAction, LeaseId, Op, Operations};
+use crate::types::{
+    Batch, ClientKey, ClientNumber, ClientWrite, LeaseAction, LeaseId, Op, Operations,
+};
 
 const SEGMENT: &str = "clients-wal-0000000000000001";
 const BACKUP: &str = "clients-backup";

@@ -23,7 +23,8 @@ pub(super) fn log() -> [Payload; 8] {
         batch(
             2,
             1000,
-            Batch::from([Op::delete("k").only_if(Expect::value("w")), Op::add("k", 1)]).independent(),
+            Batch::from([Op::delete("k").only_if(Expect::value("w")), Op::add("k", 1)])
+                .independent(),
         ),
         batch(
             3,
@@ -59,7 +60,12 @@ pub(super) fn state(log: impl IntoIterator<Item = Payload>) -> Snapshot {
         last += 1;
         machine.apply(Index(last), payload);
     }
-    Snapshot { last: EntryId::new(last, 1), genesis: genesis(), configuration: EntryId::new(1, 1), machine }
+    Snapshot {
+        last: EntryId::new(last, 1),
+        genesis: genesis(),
+        configuration: EntryId::new(1, 1),
+        machine,
+    }
 }
 
 #[test]

@@ -13,7 +13,11 @@ fn log() -> Vec<Payload> {
     let append = Action::Patch(Patch::new(b"v+", &[Kept { from: 0, to: 0, len: 1 }]), Expiry::Keep);
     let later = [
         batch(5, 3000, [Op::read_back(&[1, 0, 7][..]), Op::new("k", append)]),
-        batch(6, 3000, [Op::delete("n"), Op::set("w", "1").with_condition(Condition::AbsentSince(9))]),
+        batch(
+            6,
+            3000,
+            [Op::delete("n"), Op::set("w", "1").with_condition(Condition::AbsentSince(9))],
+        ),
     ];
     level_2::log().into_iter().chain(later).collect()
 }
@@ -27,7 +31,8 @@ fn a_directory_with_a_patch_is_still_written_and_read() {
     let mut folder = Folder::default();
     folder.files.insert(FileName::Superblock, undump(&stored(SUPERBLOCK)));
     folder.files.insert(FileName::Segment(1), undump(&stored(SEGMENT)));
-    let entries: Vec<Bytes> = log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
+    let entries: Vec<Bytes> =
+        log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
     assert_eq!(recall(&mut folder).0.entries, entries);
 }
 

@@ -31,7 +31,8 @@ fn a_directory_with_an_append_is_still_written_and_read() {
     let mut folder = Folder::default();
     folder.files.insert(FileName::Superblock, undump(&stored(SUPERBLOCK)));
     folder.files.insert(FileName::Segment(1), undump(&stored(SEGMENT)));
-    let entries: Vec<Bytes> = log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
+    let entries: Vec<Bytes> =
+        log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
     assert_eq!(recall(&mut folder).0.entries, entries);
 }
 

@@ -1,8 +1,9 @@
-//! Examines storage without writing. Apart from that, it works like the opening of a node, and reports the
-//! same damage.
+//! Examines storage without writing. Apart from that, it works like the opening of a node, and
+//! reports the same damage.
 //!
-//! A node keeps its log in memory. An examination keeps only the headers of the flushes, and reads their records again whenever it
-//! needs them. A complete flush never changes, so that also works beside a running node.
+//! A node keeps its log in memory. An examination keeps only the headers of the flushes, and reads
+//! their records again whenever it needs them. A complete flush never changes, so that also works
+//! beside a running node.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -45,7 +46,10 @@ enum Subject {
 
 impl Remark {
     /// Returns its lines. Those of records are read from the files that were examined.
-    pub fn lines(&self, files: &dyn ReadFiles) -> Box<dyn Iterator<Item = Result<String, StorageFault>>> {
+    pub fn lines(
+        &self,
+        files: &dyn ReadFiles,
+    ) -> Box<dyn Iterator<Item = Result<String, StorageFault>>> {
         match &self.0 {
             Subject::Line(line) => Box::new(iter::once(Ok(line.clone()))),
             Subject::Flushes(intact) => match intact.read(files) {
@@ -72,7 +76,12 @@ impl Intact {
     /// Returns the part of a segment that ends with the last of these flushes.
     fn up_to(flushes: &[Flush], names: &Names) -> Option<Intact> {
         let (last, salt) = (flushes.last()?.header, Salt(names.salt));
-        Some(Intact { segment: last.number.segment(), len: last.end(), salt, incarnation: names.incarnation })
+        Some(Intact {
+            segment: last.number.segment(),
+            len: last.end(),
+            salt,
+            incarnation: names.incarnation,
+        })
     }
 
     /// Reads the flushes again. They end with an error if the file has changed.
@@ -81,7 +90,8 @@ impl Intact {
         files: &dyn ReadFiles,
     ) -> Result<impl Iterator<Item = Result<Flush, StorageFault>> + use<>, StorageFault> {
         let Intact { segment, len, salt, incarnation } = self;
-        let (file, size) = (FileName::Segment(segment), |len| usize::try_from(len).unwrap_or(usize::MAX));
+        let (file, size) =
+            (FileName::Segment(segment), |len| usize::try_from(len).unwrap_or(usize::MAX));
         let bytes = files.read(file, 0, size(len)).map_err(|error| StorageFault::Failed {
             what: alloc::format!("the reading of {file}"),
             why: tell(&error),
@@ -89,7 +99,13 @@ impl Intact {
         let mut next = Some(0);
         Ok(iter::from_fn(move || {
             let at = next.filter(|at| *at < len)?;
-            let flush = read_flush(segment, bytes.get(size(at)..).unwrap_or_default(), at, salt, incarnation);
+            let flush = read_flush(
+                segment,
+                bytes.get(size(at)..).unwrap_or_default(),
+                at,
+                salt,
+                incarnation,
+            );
             next = flush.as_ref().ok().map(|flush| flush.header.end());
             Some(flush.map_err(|found| damage(file, at, found.what)))
         }))
@@ -135,9 +151,12 @@ impl Opening {
         Some(scanned)
     }
 
-    /// Returns the state that a node would recover, once the snapshot was read. Its entries are the stand-ins of [`Runs`].
+    /// Returns the state that a node would recover, once the snapshot was read. Its entries are the
+    /// stand-ins of [`Runs`].
     pub(crate) fn recall(&self, files: &dyn ReadFiles) -> Result<Option<Recalled>, StorageFault> {
-        let (Some(names), Some(chain)) = (&self.directory.names, &self.chain) else { return Ok(None) };
+        let (Some(names), Some(chain)) = (&self.directory.names, &self.chain) else {
+            return Ok(None);
+        };
         let base = names.snapshot.map_or(EntryId::default(), |snapshot| snapshot.last);
         let mut fold = Fold::keeping(Runs::default(), base, names.segments.first().copied());
         let segment = |flush: &Flush| flush.header.number.segment();

@@ -4,15 +4,15 @@
 //! list files -> superblock -> void mark and new incarnation in both slots -> quarantine files -> new storage in both slots
 //! ```
 //!
-//! 1. No file is moved before both slots are durably marked as void. So after a crash there is either the
-//!    damaged storage as it was, or one that is marked for the reset, but never a part of it that looks
-//!    intact.
-//! 2. While the superblock is void, no new file is created. So all files that are found then still have to be
-//!    moved. The next start continues with that, under the same number.
-//! 3. No file is deleted, and the former incarnation is never used again: the first durable slot names the
-//!    next one.
-//! 4. A void superblock may name a snapshot that `salvage.rs` has written. Only that file stays, and the next
-//!    incarnation starts from it instead of empty.
+//! 1. No file is moved before both slots are durably marked as void. So after a crash there is
+//!    either the damaged storage as it was, or one that is marked for the reset, but never a part
+//!    of it that looks intact.
+//! 2. While the superblock is void, no new file is created. So all files that are found then still
+//!    have to be moved. The next start continues with that, under the same number.
+//! 3. No file is deleted, and the former incarnation is never used again: the first durable slot
+//!    names the next one.
+//! 4. A void superblock may name a snapshot that `salvage.rs` has written. Only that file stays,
+//!    and the next incarnation starts from it instead of empty.
 
 use alloc::vec::Vec;
 
@@ -34,8 +34,8 @@ pub(crate) struct CompletedReset {
 }
 
 impl Opening {
-    /// Resets the storage, and creates a new one with the identity `origin`. Operations are numbered from
-    /// `next` on.
+    /// Resets the storage, and creates a new one with the identity `origin`. Operations are
+    /// numbered from `next` on.
     pub(crate) fn reset(origin: Origin, next: u64) -> Opening {
         Opening { resets: true, ..Opening::resumed(origin, next) }
     }
@@ -61,8 +61,8 @@ impl Opening {
         self.step = Step::Void(0);
     }
 
-    /// Continues the reset of a former start. Its superblock may be only in a cache, so both slots are
-    /// written again before any file is moved.
+    /// Continues the reset of a former start. Its superblock may be only in a cache, so both slots
+    /// are written again before any file is moved.
     pub(super) fn resume_reset(&mut self, names: Names) -> Result<(), StorageFault> {
         if let Some(named) = names.snapshot {
             let file = FileName::Snapshot(named.number);
@@ -80,7 +80,8 @@ impl Opening {
             for file in self.others() {
                 self.tell(file, || alloc::vec!["it is to be quarantined".into()]);
             }
-            let goes_on = self.directory.names.as_ref().is_some_and(|names| names.snapshot.is_some());
+            let goes_on =
+                self.directory.names.as_ref().is_some_and(|names| names.snapshot.is_some());
             return if goes_on { self.check_segments() } else { Ok(()) };
         }
         if let Some(names) = &mut self.directory.names {
@@ -102,7 +103,8 @@ impl Opening {
         if files.is_empty() { self.begin_after() } else { Ok(()) }
     }
 
-    /// Creates the new storage, now that no former file is left: empty, or from the recovered snapshot.
+    /// Creates the new storage, now that no former file is left: empty, or from the recovered
+    /// snapshot.
     pub(super) fn begin_after(&mut self) -> Result<(), StorageFault> {
         let others = self.others();
         let under = self.under();
@@ -121,8 +123,9 @@ impl Opening {
         Ok(())
     }
 
-    /// Returns the number in the names of quarantined files: the first 16 digits of the next incarnation.
-    /// Corrupted files are quarantined under generations, which never reach such numbers.
+    /// Returns the number in the names of quarantined files: the first 16 digits of the next
+    /// incarnation. Corrupted files are quarantined under generations, which never reach such
+    /// numbers.
     fn under(&self) -> u64 {
         let next = self.incarnation().unwrap_or(self.origin.incarnation);
         u64::try_from(next.0 >> 64).unwrap_or(u64::MAX)

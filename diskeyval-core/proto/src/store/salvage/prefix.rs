@@ -1,12 +1,12 @@
 //! Finds the longest valid beginning of a damaged log.
 //!
-//! An opening checks a log from its end, since nothing that was acknowledged may be missing. Here, something
-//! is known to be missing. So this begins at the start: each run of flushes has to follow a known flush, or
-//! to begin within the part that the snapshot includes. Then there is no gap.
+//! An opening checks a log from its end, since nothing that was acknowledged may be missing. Here,
+//! something is known to be missing. So this begins at the start: each run of flushes has to follow
+//! a known flush, or to begin within the part that the snapshot includes. Then there is no gap.
 //!
-//! If a run begins exactly at the end of the snapshot, it is unknown which entry it followed. But if its
-//! first entry has the term of the snapshot, it fits, since the leader of a term has only one log. For the
-//! oldest segment, an opening accepts it, too.
+//! If a run begins exactly at the end of the snapshot, it is unknown which entry it followed. But
+//! if its first entry has the term of the snapshot, it fits, since the leader of a term has only
+//! one log. For the oldest segment, an opening accepts it, too.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -30,8 +30,8 @@ pub(super) struct Prefix {
     pub(super) lost: Index,
 }
 
-/// Selects the valid flushes from all runs, which are in order. The snapshot includes everything up to
-/// `base`.
+/// Selects the valid flushes from all runs, which are in order. The snapshot includes everything up
+/// to `base`.
 pub(super) fn prefix(runs: Vec<Scanned>, base: EntryId, oldest: Option<Named>) -> Prefix {
     let mut prefix = Prefix::default();
     for mut run in runs {
@@ -59,8 +59,8 @@ pub(super) fn prefix(runs: Vec<Scanned>, base: EntryId, oldest: Option<Named>) -
                     let is_told = prefix.damages.last().is_some_and(|last| last.file == file);
                     if up_to > Index(0) && !is_told {
                         let what = format!(
-                            "entries up to {up_to} stand from here on, after the flush {previous}, which \
-                             cannot be read"
+                            "entries up to {up_to} stand from here on, after the flush \
+                             {previous}, which cannot be read"
                         );
                         prefix.damages.push(of(file, at, what));
                     }
@@ -84,7 +84,10 @@ fn begins_within(flushes: &[Flush], base: EntryId, is_oldest: bool) -> Option<In
             Written::Head(head) => (head.log_end, is_oldest),
             Written::Entry { index, bytes } => {
                 let is_of_its_term = |entry: Entry| entry.term == base.term;
-                (Index(index.0.checked_sub(1)?), Entry::parse(bytes.clone()).is_ok_and(is_of_its_term))
+                (
+                    Index(index.0.checked_sub(1)?),
+                    Entry::parse(bytes.clone()).is_ok_and(is_of_its_term),
+                )
             }
             // The removed entries came after this index.
             Written::Truncate { after } => (*after, false),
@@ -95,7 +98,8 @@ fn begins_within(flushes: &[Flush], base: EntryId, is_oldest: bool) -> Option<In
             return Some(if at_its_end { base.index } else { after });
         }
         // These records do not show which entry came before, but a later one may.
-        at_its_end = after == base.index && !matches!(record, Written::Entry { .. } | Written::Base { .. });
+        at_its_end =
+            after == base.index && !matches!(record, Written::Entry { .. } | Written::Base { .. });
         if !at_its_end {
             return None;
         }
@@ -113,7 +117,9 @@ pub(super) fn runs_from(
 ) -> Vec<Scanned> {
     let mut runs: Vec<Scanned> = Vec::new();
     let mut at = from;
-    while let Some(rest) = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).filter(|r| !r.is_empty()) {
+    while let Some(rest) =
+        usize::try_from(at).ok().and_then(|at| bytes.get(at..)).filter(|r| !r.is_empty())
+    {
         let Ok(flush) = read_flush(named.number, rest, at, salt, incarnation) else {
             at += BLOCK;
             continue;

@@ -95,7 +95,11 @@ fn an_incomplete_last_flush_is_cut_off_and_an_earlier_one_is_damage() {
             let found = verdict(vec![spoil(Made::new(1, NONE, 4), nth)]);
             match nth {
                 3 => assert_eq!(found, Ok(flushes(1, 3))),
-                _ => assert_eq!(found, Err((FileName::Segment(1), nth as u64 * BLOCK)), "flush {nth}"),
+                _ => assert_eq!(
+                    found,
+                    Err((FileName::Segment(1), nth as u64 * BLOCK)),
+                    "flush {nth}"
+                ),
             }
         }
     }
@@ -154,7 +158,8 @@ fn a_segment_with_a_torn_first_flush_is_ignored_but_needs_its_durable_predecesso
 
 #[test]
 fn flushes_after_the_recorded_predecessor_are_ignored() {
-    // The opening that created segment 2 regarded flush 2 as the last one that was certainly durable.
+    // The opening that created segment 2 regarded flush 2 as the last one that was certainly
+    // durable.
     let next = || Made::new(2, number(1, 2), 2);
     let expected = Ok([flushes(1, 2), flushes(2, 2)].concat());
     assert_eq!(verdict(vec![Made::new(1, NONE, 4), next()]), expected);
@@ -188,11 +193,13 @@ fn a_missing_predecessor_of_a_segment_is_damage() {
 fn a_lower_flush_number_after_a_higher_one_is_ignored() {
     let old = Made::new(1, NONE, 4);
     let mut made = Made::new(1, NONE, 1);
-    // A second flush with a high number is incomplete, and followed by the remains of an older flush.
+    // A second flush with a high number is incomplete, and followed by the remains of an older
+    // flush.
     made.push(number(1, 9));
     let torn = made.places[1];
     let mut made = made.spoil(1);
     let block = usize::try_from(BLOCK).expect("small");
-    made.bytes[torn + 2 * block..torn + 3 * block].copy_from_slice(&old.bytes[3 * block..4 * block]);
+    made.bytes[torn + 2 * block..torn + 3 * block]
+        .copy_from_slice(&old.bytes[3 * block..4 * block]);
     assert_eq!(verdict(vec![made]), Ok(flushes(1, 1)));
 }

@@ -12,8 +12,8 @@ use crate::store::ops::{naming, tell};
 use crate::types::{FileName, Index, OpId, StorageFault};
 
 impl Wal {
-    /// Returns how long records have waited, if this operation ends their flush, or is one that they have
-    /// waited for.
+    /// Returns how long records have waited, if this operation ends their flush, or is one that
+    /// they have waited for.
     pub(in crate::store) fn done(
         &mut self,
         op: OpId,
@@ -30,7 +30,8 @@ impl Wal {
         self.take_result(purpose, result);
         let has_advanced = self.advanced_at == self.now;
         mutate!(has_advanced, WaitForASnapshotIsForgotten => false);
-        let since = began.filter(|_| self.flight.is_none()).or(busy_since.filter(|_| has_advanced))?;
+        let since =
+            began.filter(|_| self.flight.is_none()).or(busy_since.filter(|_| has_advanced))?;
         Some(self.now.since(since))
     }
 
@@ -42,15 +43,20 @@ impl Wal {
         self.snapshot.snapshot_busy -= u32::from(of_snapshot.is_some());
         let writing = self.snapshot.writing.as_ref().map(|writing| writing.writer.number);
         let is_cancelled = of_snapshot.is_some() && of_snapshot != writing;
-        // The scrub may read a file that a snapshot has just removed. It counts real corruption itself.
-        if result.is_err() && !is_cancelled && !matches!(purpose, Purpose::Scrub | Purpose::DirectoryCheck) {
+        // The scrub may read a file that a snapshot has just removed. It counts real corruption
+        // itself.
+        if result.is_err()
+            && !is_cancelled
+            && !matches!(purpose, Purpose::Scrub | Purpose::DirectoryCheck)
+        {
             self.metrics.persistence_save_failures += 1;
         }
         if self.fault.is_some() {
             // A completed sync says nothing about an earlier write that failed.
             return;
         }
-        if result.is_err() && matches!(purpose, Purpose::FlushSync) && is(Mutant::FailedSyncRetried) {
+        if result.is_err() && matches!(purpose, Purpose::FlushSync) && is(Mutant::FailedSyncRetried)
+        {
             // The second sync succeeds, and data that the first has lost counts as durable.
             if let Some(segment) = self.segments.back() {
                 let file = FileName::Segment(segment.named.number);
@@ -62,11 +68,11 @@ impl Wal {
             // If the superblock is missing or unreadable, the next pass repairs it.
             (_, Purpose::DirectoryCheck) => self.look_later(),
             (Ok(done), Purpose::Scrub) => self.look_at(done),
-            // The file cannot be opened now, since there are too many open files. That says nothing about its
-            // content.
+            // The file cannot be opened now, since there are too many open files. That says nothing
+            // about its content.
             (Err(DiskError::Full | DiskError::TooManyOpen), Purpose::Scrub) => self.look_later(),
-            // The file may have been removed meanwhile, and is then no longer named. If it is still named, it
-            // counts as empty. A file that cannot be read is corrupted.
+            // The file may have been removed meanwhile, and is then no longer named. If it is still
+            // named, it counts as empty. A file that cannot be read is corrupted.
             (Err(_), Purpose::Scrub) => self.look_at(DiskDone::Read(Bytes::new())),
             (Ok(_), _) => self.succeeded(purpose),
             (
@@ -91,8 +97,10 @@ impl Wal {
 
     fn succeeded(&mut self, purpose: Purpose) {
         // On a full disk, attempts that succeed in part bring no flush nearer.
-        let is_long =
-            matches!(purpose, Purpose::Spare(_) | Purpose::SnapshotPiece(_) | Purpose::SnapshotEnd(_));
+        let is_long = matches!(
+            purpose,
+            Purpose::Spare(_) | Purpose::SnapshotPiece(_) | Purpose::SnapshotEnd(_)
+        );
         if is_long && !self.room.has_no_room {
             self.advanced_at = self.now;
         }
@@ -107,7 +115,10 @@ impl Wal {
             Purpose::LastSlot => self.named(),
             Purpose::SnapshotEnd(ended) => self.snapshot_is_durable(ended),
             Purpose::TakenAway => self.removal.is_taking_away = false,
-            Purpose::SnapshotPiece(_) | Purpose::Removal | Purpose::Scrub | Purpose::DirectoryCheck => {}
+            Purpose::SnapshotPiece(_)
+            | Purpose::Removal
+            | Purpose::Scrub
+            | Purpose::DirectoryCheck => {}
         }
     }
 

@@ -1,12 +1,13 @@
 //! Scrubbing: reads all files again and again, slowly, and repairs corruption from memory.
 //!
-//! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in memory.
-//! So it writes a new snapshot, and a new segment with all entries after that. The superblock then no longer
-//! names the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
+//! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in
+//! memory. So it writes a new snapshot, and a new segment with all entries after that. The
+//! superblock then no longer names the former files, and the corrupted one is quarantined. The
+//! superblock itself is repaired in place.
 //!
-//! These reads have a second job: at each one, the host checks its directory, and writes back the files that
-//! were removed. So there is a read in every second. While the scrub rests or waits for a repair, that read
-//! is empty, and does not reach the device.
+//! These reads have a second job: at each one, the host checks its directory, and writes back the
+//! files that were removed. So there is a read in every second. While the scrub rests or waits for
+//! a repair, that read is empty, and does not reach the device.
 
 use alloc::string::String;
 use core::time::Duration;
@@ -28,7 +29,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The least time from the beginning of one pass over all files to that of the next.
 const PASS_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long to wait with the repair if there is no space for it. An attempt briefly uses up all free space.
+/// How long to wait with the repair if there is no space for it. An attempt briefly uses up all
+/// free space.
 const HEAL_PAUSE: Duration = Duration::from_secs(60);
 
 /// The size of a read, unless a single flush is larger.
@@ -42,7 +44,8 @@ pub(super) struct Scrub {
     /// When the next pass may begin.
     next_pass_at: Instant,
     asked: bool,
-    /// The corruption of a segment or snapshot that is not repaired yet. The scrub pauses meanwhile.
+    /// The corruption of a segment or snapshot that is not repaired yet. The scrub pauses
+    /// meanwhile.
     rot: Option<Damage>,
     /// The last corruption of any file, until the engine takes it for its event.
     unreported: Option<Damage>,
@@ -89,10 +92,14 @@ impl Wal {
         if is(Mutant::NeverScrubs) {
             return;
         }
-        let is_resting = matches!(self.scrub.place, Place::Superblock) && self.now < self.scrub.next_pass_at;
+        let is_resting =
+            matches!(self.scrub.place, Place::Superblock) && self.now < self.scrub.next_pass_at;
         if is_resting || self.scrub.rot.is_some() {
             self.scrub.asked = true;
-            self.ops.ask(DiskOp::Read { file: FileName::Superblock, at: 0, len: 0 }, Purpose::DirectoryCheck);
+            self.ops.ask(
+                DiskOp::Read { file: FileName::Superblock, at: 0, len: 0 },
+                Purpose::DirectoryCheck,
+            );
             return;
         }
         let (file, at, len) = match &self.scrub.place {
@@ -146,7 +153,8 @@ impl Wal {
     fn look_at_slots(&mut self, bytes: &[u8]) -> Place {
         let slots = Names::decode_both(bytes);
         if self.superblock.naming.is_none()
-            && let Some(wrong) = slots.iter().position(|slot| slot.as_ref() != Ok(&self.superblock.names))
+            && let Some(wrong) =
+                slots.iter().position(|slot| slot.as_ref() != Ok(&self.superblock.names))
         {
             // The next change of the superblock writes both slots.
             self.superblock.rotten_slot = Some(wrong as u64);
@@ -161,10 +169,11 @@ impl Wal {
         self.first_segment_from(0)
     }
 
-    /// Returns the first named segment with this number or a higher one; after the last one comes the
-    /// snapshot.
+    /// Returns the first named segment with this number or a higher one; after the last one comes
+    /// the snapshot.
     fn first_segment_from(&self, number: u64) -> Place {
-        let next = self.segments.iter().find(|segment| segment.named.number >= number && segment.end > 0);
+        let next =
+            self.segments.iter().find(|segment| segment.named.number >= number && segment.end > 0);
         match (next, self.superblock.names.snapshot) {
             (Some(segment), _) => {
                 Place::Segment { number: segment.named.number, at: 0, len: WINDOW.min(segment.end) }
@@ -174,9 +183,16 @@ impl Wal {
         }
     }
 
-    fn look_at_segment(&self, number: u64, from: u64, len: u64, bytes: &[u8]) -> Result<Place, Damage> {
+    fn look_at_segment(
+        &self,
+        number: u64,
+        from: u64,
+        len: u64,
+        bytes: &[u8],
+    ) -> Result<Place, Damage> {
         // A segment that is no longer named does not matter.
-        let Some(segment) = self.segments.iter().find(|segment| segment.named.number == number) else {
+        let Some(segment) = self.segments.iter().find(|segment| segment.named.number == number)
+        else {
             return Ok(self.first_segment_from(number));
         };
         let file = FileName::Segment(number);
@@ -212,13 +228,22 @@ impl Wal {
         }
     }
 
-    fn look_at_snapshot(&self, number: u64, mut reader: Reader, bytes: Bytes) -> Result<Place, Damage> {
+    fn look_at_snapshot(
+        &self,
+        number: u64,
+        mut reader: Reader,
+        bytes: Bytes,
+    ) -> Result<Place, Damage> {
         if self.superblock.names.snapshot.is_none_or(|named| named.number != number) {
             return Ok(Place::Superblock);
         }
         let file = FileName::Snapshot(number);
         reader.take(bytes).map_err(|(at, what)| Damage { file, at, what })?;
-        Ok(if reader.wants().is_some() { Place::Snapshot(number, reader) } else { Place::Superblock })
+        Ok(if reader.wants().is_some() {
+            Place::Snapshot(number, reader)
+        } else {
+            Place::Superblock
+        })
     }
 
     // Repair.
@@ -239,17 +264,20 @@ impl Wal {
         self.scrub.rot.as_ref().is_some_and(|rot| Some(rot.file) == named)
     }
 
-    /// Returns whether a segment is corrupted, and the new segment is ready, so that all entries after the
-    /// snapshot (at most `bytes`) have to be written again now. Until then, the node continues in the last
-    /// segment.
+    /// Returns whether a segment is corrupted, and the new segment is ready, so that all entries
+    /// after the snapshot (at most `bytes`) have to be written again now. Until then, the node
+    /// continues in the last segment.
     pub(in crate::store) fn needs_rewriting(&mut self, bytes: u64) -> bool {
         let rotten = |segment: &Segment| {
             let file = FileName::Segment(segment.named.number);
-            segment.worth == Worth::Counts && self.scrub.rot.as_ref().is_some_and(|rot| rot.file == file)
+            segment.worth == Worth::Counts
+                && self.scrub.rot.as_ref().is_some_and(|rot| rot.file == file)
         };
         let idle = self.flight.is_none() && self.superblock.naming.is_none() && !self.is_rotating();
         let is_due = idle && self.head != u64::MAX && self.now >= self.scrub.heal_at;
-        is_due && self.segments.iter().any(rotten) && self.spare_for(blocks(bytes + 4 * BEGINNING)).is_some()
+        is_due
+            && self.segments.iter().any(rotten)
+            && self.spare_for(blocks(bytes + 4 * BEGINNING)).is_some()
     }
 
     /// Delays the repair, because the disk is full.
@@ -257,8 +285,8 @@ impl Wal {
         self.scrub.heal_at = self.now + HEAL_PAUSE;
     }
 
-    /// Writes all entries after the durable snapshot to a new segment, and drops all others. The pending
-    /// records are included, since they are entries, or the current term and vote.
+    /// Writes all entries after the durable snapshot to a new segment, and drops all others. The
+    /// pending records are included, since they are entries, or the current term and vote.
     pub(in crate::store) fn rewrite(&mut self, entries: impl Iterator<Item = Bytes>) {
         let base = self.durable_snapshot().index;
         let entry = |(index, bytes)| Written::Entry { index: Index(index), bytes };
@@ -286,8 +314,8 @@ impl Wal {
         self.removal.leaving.push_back(op);
     }
 
-    /// Removes the next file, if no removal is in progress. A snapshot releases many files at once, and
-    /// removing one takes at least as long as a flush, so flushes go on in between.
+    /// Removes the next file, if no removal is in progress. A snapshot releases many files at once,
+    /// and removing one takes at least as long as a flush, so flushes go on in between.
     pub(super) fn take_next_away(&mut self) {
         if !self.removal.is_taking_away
             && let Some(op) = self.removal.leaving.pop_front()
@@ -307,8 +335,8 @@ mod tests {
     use crate::testkit::id;
     use crate::types::{Incarnation, StorageKind, Term};
 
-    /// The log must not ask again and again to be sealed, at a time that has passed, while it waits for the
-    /// new segment.
+    /// The log must not ask again and again to be sealed, at a time that has passed, while it waits
+    /// for the new segment.
     #[test]
     fn a_log_that_waits_for_a_new_segment_requests_no_seal() {
         let mut folder = Folder::default();
@@ -323,7 +351,8 @@ mod tests {
         assert!(wanted.is_none_or(|at| at > Instant::ZERO + Duration::from_secs(9)), "{wanted:?}");
     }
 
-    /// If the current segments were dropped before the new one exists, the node could write nothing.
+    /// If the current segments were dropped before the new one exists, the node could write
+    /// nothing.
     #[test]
     fn a_corrupted_log_is_rewritten_once_there_is_space() {
         let (mut folder, mut now) = (Folder::default(), Instant::ZERO);
@@ -344,7 +373,10 @@ mod tests {
                 let is_due = store.needs_rewriting(log);
                 for (op, what) in store.take_ops() {
                     let is_refused = matches!(what, DiskOp::Create { .. }) && !has_room;
-                    store.done(op, if is_refused { Err(DiskError::Full) } else { folder.perform(&what) });
+                    store.done(
+                        op,
+                        if is_refused { Err(DiskError::Full) } else { folder.perform(&what) },
+                    );
                 }
                 is_due
             })
@@ -354,7 +386,8 @@ mod tests {
         assert!(is_due(&mut store, 300, true));
     }
 
-    /// A vote that is acknowledged with the first flush must be in it, even if newer records are not.
+    /// A vote that is acknowledged with the first flush must be in it, even if newer records are
+    /// not.
     #[test]
     fn a_pending_vote_is_included_in_a_rewritten_log() {
         let mut folder = Folder::default();

@@ -1,4 +1,5 @@
-//! Manages segments: one is written to, one is preallocated, and those that a snapshot covers are removed.
+//! Manages segments: one is written to, one is preallocated, and those that a snapshot covers are
+//! removed.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -15,29 +16,30 @@ use crate::types::{FileName, Index};
 /// How much of a preallocated segment is written at once, unless the log grows faster.
 const PIECE: u64 = 256 << 10;
 
-/// The size of the segment of a node without a log. Dozens of replicas may start on one disk at once.
+/// The size of the segment of a node without a log. Dozens of replicas may start on one disk at
+/// once.
 const DORMANT: u64 = 1 << 20;
 
-/// With more segments than this, a snapshot should be written, however small the log is. Each start creates a
-/// segment.
+/// With more segments than this, a snapshot should be written, however small the log is. Each start
+/// creates a segment.
 const SOME_SEGMENTS: usize = 12;
 
 /// The number of segments in the superblock that are reserved for openings and repairs.
 const LEFT: usize = 8;
 
 impl Wal {
-    /// Returns whether there are so many segments that a snapshot should release some. `worth` is the log
-    /// size in bytes that justifies one. On the disk, the log may take three times as much, since a flush
-    /// takes whole blocks.
+    /// Returns whether there are so many segments that a snapshot should release some. `worth` is
+    /// the log size in bytes that justifies one. On the disk, the log may take three times as much,
+    /// since a flush takes whole blocks.
     pub(in crate::store) fn wants_snapshot(&self, worth: u64) -> bool {
-        let allowed =
-            usize::try_from(worth.saturating_mul(3) / self.room.segment_bytes).unwrap_or(usize::MAX);
+        let allowed = usize::try_from(worth.saturating_mul(3) / self.room.segment_bytes)
+            .unwrap_or(usize::MAX);
         self.superblock.names.segments.len() > allowed.clamp(SOME_SEGMENTS, MANY_SEGMENTS)
     }
 
-    /// Returns whether an entry of this size would take space that is reserved for the protocol: on a full
-    /// disk, the second half of the last segment. Pending entries count, since they are written before a
-    /// later vote.
+    /// Returns whether an entry of this size would take space that is reserved for the protocol: on
+    /// a full disk, the second half of the last segment. Pending entries count, since they are
+    /// written before a later vote.
     pub(in crate::store) fn needs_reserve(&self, size: usize) -> bool {
         if !self.is_full() {
             return false;
@@ -55,8 +57,8 @@ impl Wal {
         self.room.has_no_room || self.superblock.names.segments.len() + LEFT > MAX_SEGMENTS
     }
 
-    /// Adds a new segment to the superblock, once it exists, because the last one has no space for the next
-    /// flush.
+    /// Adds a new segment to the superblock, once it exists, because the last one has no space for
+    /// the next flush.
     pub(super) fn rotate(&mut self, wanted: u64) {
         // A segment is already being added, or there are too many.
         let left = if self.queue.is_opening { 1 } else { LEFT };
@@ -74,8 +76,8 @@ impl Wal {
         }
     }
 
-    /// Returns number and size of the preallocated segment, if it is ready and has this much space. Otherwise
-    /// creates one.
+    /// Returns number and size of the preallocated segment, if it is ready and has this much space.
+    /// Otherwise creates one.
     pub(super) fn spare_for(&mut self, wanted: u64) -> Option<(u64, u64)> {
         match self.room.spare {
             Spare::Ready { number, size } if size >= wanted => return Some((number, size)),
@@ -94,8 +96,8 @@ impl Wal {
 
     /// Preallocates the next segment. It is the space that is left when the disk is full.
     pub(super) fn keep_spare(&mut self) {
-        // An opening must not wait for this. A dormant log tries again after a full disk, since its deadline
-        // says so.
+        // An opening must not wait for this. A dormant log tries again after a full disk, since its
+        // deadline says so.
         let is_refused = matches!(self.room.spare, Spare::Refused { .. });
         if self.queue.durable == 0 || self.room.is_dormant && !is_refused {
             return;
@@ -104,7 +106,9 @@ impl Wal {
         self.room.leaves_room = self.has_to_leave_room();
         match self.room.spare {
             Spare::Refused { again_at } if self.now < again_at => {}
-            Spare::None | Spare::Refused { .. } if self.room.leaves_room => self.room.spare = Spare::None,
+            Spare::None | Spare::Refused { .. } if self.room.leaves_room => {
+                self.room.spare = Spare::None
+            }
             Spare::Ready { number, .. } if self.room.leaves_room && self.is_writing_snapshot() => {
                 self.ops.ask(DiskOp::Remove { file: FileName::Segment(number) }, Purpose::Removal);
                 self.room.spare = Spare::None;
@@ -118,8 +122,8 @@ impl Wal {
         matches!(self.room.spare, Spare::Asked { .. } | Spare::Ready { .. })
     }
 
-    /// Creates a file that is never named, so that the next opening removes it. This guarantees space for its
-    /// new segment, however full the disk is.
+    /// Creates a file that is never named, so that the next opening removes it. This guarantees
+    /// space for its new segment, however full the disk is.
     fn keep_reserve(&mut self) {
         if !self.room.has_reserve {
             self.room.has_reserve = true;
@@ -133,10 +137,12 @@ impl Wal {
         blocks(self.room.segment_bytes / 2)
     }
 
-    /// Creates a segment. If a flush of `wanted` bytes waits for it, it is created at once. Otherwise it is
-    /// created in pieces, and flushes go on in between: filling it takes as long as dozens of them.
+    /// Creates a segment. If a flush of `wanted` bytes waits for it, it is created at once.
+    /// Otherwise it is created in pieces, and flushes go on in between: filling it takes as long as
+    /// dozens of them.
     fn make_spare(&mut self, wanted: u64) {
-        let size = if self.room.is_crowded { self.small_segment() } else { self.room.segment_bytes };
+        let size =
+            if self.room.is_crowded { self.small_segment() } else { self.room.segment_bytes };
         let size = if self.room.is_dormant { size.min(DORMANT) } else { size }.max(wanted);
         let number = self.next_number();
         let file = FileName::Segment(number);
@@ -164,9 +170,13 @@ impl Wal {
             self.room.reserve_is_refused = false;
             return;
         }
-        // The segment has to be ready before the last one is full. But no flush waits for more zeros than it
-        // can have bytes.
-        let used = if self.stuck_since.is_some() && !self.is_rotating() { size } else { self.used_bytes() };
+        // The segment has to be ready before the last one is full. But no flush waits for more
+        // zeros than it can have bytes.
+        let used = if self.stuck_since.is_some() && !self.is_rotating() {
+            size
+        } else {
+            self.used_bytes()
+        };
         let filled = size.min((used + used / 2).clamp(at + PIECE, at + MAX_FLUSH));
         self.room.spare = Spare::Asked { number, size, filled };
         let file = FileName::Segment(number);
@@ -200,12 +210,14 @@ impl Wal {
         }
     }
 
-    /// Returns whether there is no space for the next segment, and it is not time for a new attempt.
+    /// Returns whether there is no space for the next segment, and it is not time for a new
+    /// attempt.
     pub(in crate::store) fn waits_for_room(&self) -> bool {
         matches!(self.room.spare, Spare::Refused { again_at } if again_at > self.now)
     }
 
-    /// Returns whether there was no space at the last attempt, also while the next one is in progress.
+    /// Returns whether there was no space at the last attempt, also while the next one is in
+    /// progress.
     pub(in crate::store) fn lacks_room(&self) -> bool {
         self.room.has_no_room
     }
@@ -221,9 +233,11 @@ impl Wal {
         self.superblock.target.segments.last().copied() != last
     }
 
-    /// Removes all segments that a durable snapshot covers, except for the last one, from the superblock.
+    /// Removes all segments that a durable snapshot covers, except for the last one, from the
+    /// superblock.
     pub(super) fn give_up_segments(&mut self) {
-        let covered = self.superblock.names.snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
+        let covered =
+            self.superblock.names.snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
         let is_open = self.head != u64::MAX;
         let is_written = is_open && self.head > 0;
         let others = self.segments.len().saturating_sub(usize::from(is_open));
@@ -234,12 +248,16 @@ impl Wal {
             mutate!(is_obsolete, SegmentGivenUpEarly => is_obsolete || is_written);
             is_oldest &= is_obsolete;
             let gone = match segment.worth {
-                // What was written after it may have been read from a cache that never reached the disk.
+                // What was written after it may have been read from a cache that never reached the
+                // disk.
                 Worth::Nothing | Worth::Repeated => is_written,
                 Worth::Counts => is_written && is_oldest,
             };
             if gone {
-                self.superblock.target.segments.retain(|named| named.number != segment.named.number);
+                self.superblock
+                    .target
+                    .segments
+                    .retain(|named| named.number != segment.named.number);
             }
         }
     }

@@ -70,7 +70,10 @@ impl Wal {
         self.metrics.persistence_bytes_written += len;
         self.ask_for_snapshot(chunk, Purpose::SnapshotPiece(number));
         if is_last && is(Mutant::SnapshotNotSynced) {
-            self.ask_for_snapshot(DiskOp::Read { file, at: 0, len: 0 }, Purpose::SnapshotEnd(number));
+            self.ask_for_snapshot(
+                DiskOp::Read { file, at: 0, len: 0 },
+                Purpose::SnapshotEnd(number),
+            );
             return;
         }
         if is_last {
@@ -85,11 +88,12 @@ impl Wal {
         self.ops.ask(op, purpose);
     }
 
-    /// Cancels a snapshot, for lack of space or because there is a newer one. If it is already being added to
-    /// the superblock, that continues, since a slot may name it already.
+    /// Cancels a snapshot, for lack of space or because there is a newer one. If it is already
+    /// being added to the superblock, that continues, since a slot may name it already.
     pub(super) fn abort_snapshot(&mut self) {
-        let is_to_be_named =
-            |number| self.superblock.target.snapshot.is_some_and(|snapshot| snapshot.number == number);
+        let is_to_be_named = |number| {
+            self.superblock.target.snapshot.is_some_and(|snapshot| snapshot.number == number)
+        };
         if let Some(snapshot) =
             self.snapshot.writing.take().filter(|snapshot| !is_to_be_named(snapshot.writer.number))
         {
@@ -108,7 +112,8 @@ impl Wal {
         // Check that no slot names the previous one, or is about to.
         let is_named = |names: &Names| names.snapshot == former;
         if let Some(former) = former.filter(|_| {
-            !is_named(&self.superblock.names) && !self.superblock.naming.as_ref().is_some_and(is_named)
+            !is_named(&self.superblock.names)
+                && !self.superblock.naming.as_ref().is_some_and(is_named)
         }) {
             self.remove_snapshot(former.number);
         }
@@ -140,12 +145,14 @@ mod tests {
     use crate::store::folder::Folder;
     use crate::store::{Opening, Origin, Record, Storage};
     use crate::types::{
-        ClusterId, Entry, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat, StorageKind, Term,
+        ClusterId, Entry, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat,
+        StorageKind, Term,
     };
 
     fn genesis() -> Genesis {
         let id = NodeId::new("n").expect("a good name");
-        let members = Membership::of(alloc::vec![Seat { id, bound: Some(Incarnation(1)), address: None }]);
+        let members =
+            Membership::of(alloc::vec![Seat { id, bound: Some(Incarnation(1)), address: None }]);
         Genesis { cluster: ClusterId(9), storage: StorageKind::Disk, members }
     }
 
@@ -161,7 +168,11 @@ mod tests {
     }
 
     /// Carries out one operation. The directory must be valid after each of them.
-    fn step(store: &mut Storage, folder: &mut Folder, ops: &mut Vec<(crate::types::OpId, DiskOp)>) -> bool {
+    fn step(
+        store: &mut Storage,
+        folder: &mut Folder,
+        ops: &mut Vec<(crate::types::OpId, DiskOp)>,
+    ) -> bool {
         ops.extend(store.take_ops());
         if ops.is_empty() {
             return false;
@@ -189,8 +200,8 @@ mod tests {
         Origin::of("n", Incarnation(1))
     }
 
-    /// A new snapshot begins while the former one is being added to the superblock, at any step. A file that
-    /// one slot already names must not be removed.
+    /// A new snapshot begins while the former one is being added to the superblock, at any step. A
+    /// file that one slot already names must not be removed.
     #[test]
     fn a_snapshot_stays_until_no_slot_names_it() {
         for steps in 0..40 {
@@ -198,7 +209,8 @@ mod tests {
                 "n",
                 Incarnation(1),
                 (1..=9).map(|index| {
-                    let payload = if index == 1 { Payload::Genesis(genesis()) } else { Payload::Noop };
+                    let payload =
+                        if index == 1 { Payload::Genesis(genesis()) } else { Payload::Noop };
                     Record::Entry { index: Index(index), bytes: Entry::new(Term(1), payload).bytes }
                 }),
             );
@@ -217,7 +229,8 @@ mod tests {
                             store.end_snapshot();
                             ended = true;
                         } else {
-                            store.push_snapshot(encoder.next(64).expect("nothing is wrong with it"));
+                            store
+                                .push_snapshot(encoder.next(64).expect("nothing is wrong with it"));
                         }
                     }
                     if !step(&mut store, &mut folder, &mut ops) && ended {
@@ -227,7 +240,8 @@ mod tests {
                 }
             }
             assert_eq!(store.durable_snapshot(), EntryId::new(7, 1), "begun after {steps} steps");
-            let snapshots = folder.files.keys().filter(|file| matches!(file, FileName::Snapshot(_))).count();
+            let snapshots =
+                folder.files.keys().filter(|file| matches!(file, FileName::Snapshot(_))).count();
             assert_eq!(snapshots, 1, "begun after {steps} steps: {:?}", folder.files.keys());
         }
     }

@@ -1,10 +1,10 @@
-//! The log fits its volume. Only a snapshot releases segments, so there always has to be room for the next
-//! one.
+//! The log fits its volume. Only a snapshot releases segments, so there always has to be room for
+//! the next one.
 //!
 //! 1. A snapshot is due when room is short, if it releases a segment.
 //! 2. No new segment takes the room of that snapshot. If the log needs one meanwhile, it waits.
-//! 3. So a volume has to hold two snapshots, two segments and the reserve. The status warns before the data
-//!    outgrow that.
+//! 3. So a volume has to hold two snapshots, two segments and the reserve. The status warns before
+//!    the data outgrow that.
 
 use alloc::format;
 use alloc::string::String;
@@ -29,13 +29,14 @@ impl Wal {
         self.room.volume = Some(Volume { bytes, snapshot: snapshot + OVERHEAD });
     }
 
-    /// Returns the room that the next snapshot leaves for new segments, and its size. `None`: it does not
-    /// fit, or that is not known.
+    /// Returns the room that the next snapshot leaves for new segments, and its size. `None`: it
+    /// does not fit, or that is not known.
     fn room_beside_snapshot(&self) -> Option<(u64, u64)> {
         let Volume { bytes, snapshot } = self.room.volume?;
         let reserve = if self.room.reserve_is_refused { 0 } else { self.small_segment() };
         let segments = self.superblock.target.segments.iter().map(|named| named.size);
-        let used = segments.chain([self.snapshot_bytes(), reserve]).fold(snapshot, u64::saturating_add);
+        let used =
+            segments.chain([self.snapshot_bytes(), reserve]).fold(snapshot, u64::saturating_add);
         Some((bytes.checked_sub(used)?, snapshot))
     }
 
@@ -54,19 +55,24 @@ impl Wal {
 
     /// Returns whether files may be about to be removed.
     pub(super) fn is_releasing(&self) -> bool {
-        self.removal.is_taking_away || !self.removal.leaving.is_empty() || self.superblock.naming.is_some()
+        self.removal.is_taking_away
+            || !self.removal.leaving.is_empty()
+            || self.superblock.naming.is_some()
     }
 
-    /// Returns whether the next segment has to wait for a snapshot, or for the removal of the files that it
-    /// has released.
+    /// Returns whether the next segment has to wait for a snapshot, or for the removal of the files
+    /// that it has released.
     pub(super) fn has_to_leave_room(&self) -> bool {
         if self.room.leaves_room && self.is_releasing() {
             return true;
         }
-        // The entries of the previous segment are applied soon. If not, the second half is the reserve of a
-        // full disk.
-        let is_expected =
-            || !self.has_spare() && !self.room.has_no_room && self.used_bytes() < self.room.segment_bytes / 2;
+        // The entries of the previous segment are applied soon. If not, the second half is the
+        // reserve of a full disk.
+        let is_expected = || {
+            !self.has_spare()
+                && !self.room.has_no_room
+                && self.used_bytes() < self.room.segment_bytes / 2
+        };
         let is_tight = |(room, _)| room < self.room.segment_bytes;
         let waits_for_snapshot = self.superblock.target.segments.len() > 1
             && (self.is_writing_snapshot() || is_expected())
@@ -81,8 +87,8 @@ impl Wal {
         (bytes < (snapshot + segment) / 2 * 5).then(|| {
             let (has, needs) = (bytes >> 20, (3 * snapshot + 4 * segment).div_ceil(1 << 20));
             format!(
-                "its volume is too small: the node has {has} MiB there, and needs {needs} MiB; enlarge the \
-                 volume, or delete other files or keys"
+                "its volume is too small: the node has {has} MiB there, and needs {needs} MiB; \
+                 enlarge the volume, or delete other files or keys"
             )
         })
     }

@@ -46,7 +46,8 @@ fn port(node: &Policy, tls: &Tls, year: i32) -> Result<Vec<CertificateStatus>, S
 fn a_chain_ends_with_its_earliest_needed_member_in_any_order() {
     let (root, foreign, same, top) = (ca("root"), ca("foreign"), key(), key());
     let issuing = |year| certified("issuing", &same, Some(&root), ends_in(year));
-    let (expired, short, renewed, long) = (issuing(2020), issuing(2100), issuing(2150), issuing(2300));
+    let (expired, short, renewed, long) =
+        (issuing(2020), issuing(2100), issuing(2150), issuing(2300));
     let namesake = certified("issuing", &key(), Some(&root), ends_in(2300));
     let crossed = certified("issuing", &same, Some(&foreign), ends_in(2300));
     let spare = certified("spare", &key(), Some(&root), ends_in(2090));
@@ -78,8 +79,11 @@ fn a_chain_ends_with_its_earliest_needed_member_in_any_order() {
             all.extend(node.status(&shown).peers);
             all.extend(validity::client_certificates(&shown, 0));
             all.extend(port(&node, &own, 2000).expect("it is valid"));
-            all.extend(port(if number < 10 { &stranger } else { &node }, &own, 2000).expect("it is valid"));
-            let ends = Vec::from_iter(all.iter().map(|one| (one.not_after, one.intermediate.as_deref())));
+            all.extend(
+                port(if number < 10 { &stranger } else { &node }, &own, 2000).expect("it is valid"),
+            );
+            let ends =
+                Vec::from_iter(all.iter().map(|one| (one.not_after, one.intermediate.as_deref())));
             assert_eq!(ends, [(start_of(year), intermediate); 5], "case {number}");
         }
     }
@@ -91,16 +95,22 @@ fn an_expired_ca_is_listed_only_while_it_is_needed() {
     let (old, new) = (root("old", &key(), 2100), root("new", &key(), 2300));
     let renewed = root("old", old.key(), 2250);
     let listed = |issuer, trusted: &[&Ca], year| {
-        let policy = Policy::from_pem(&file(issuer, "n1", &[], trusted), &id("n1")).expect("a policy");
+        let policy =
+            Policy::from_pem(&file(issuer, "n1", &[], trusted), &id("n1")).expect("a policy");
         Vec::from_iter(policy.status_at(start_of(year), []).ca.iter().map(|ca| ca.not_after))
     };
     assert_eq!(listed(&old, &[&old, &new], 2101), [2100, 2300].map(start_of));
-    assert_eq!(listed(&new, &[&old, &new], 2099), [2100, 2300].map(start_of), "a client may need it");
+    assert_eq!(
+        listed(&new, &[&old, &new], 2099),
+        [2100, 2300].map(start_of),
+        "a client may need it"
+    );
     assert_eq!(listed(&new, &[&old, &new], 2101), [2300].map(start_of));
     assert_eq!(listed(&old, &[&old, &renewed], 2099), [2250].map(start_of));
 
     let for_clients = |trusted: &[&Ca]| {
-        let dates = check_client_cas(&chain(&joined(trusted)), start_of(2099)).expect("they are valid");
+        let dates =
+            check_client_cas(&chain(&joined(trusted)), start_of(2099)).expect("they are valid");
         Vec::from_iter(dates.status(start_of(2101)).iter().map(|ca| ca.not_after))
     };
     assert_eq!(
@@ -112,7 +122,8 @@ fn an_expired_ca_is_listed_only_while_it_is_needed() {
             .is_err_and(|why| why.contains("CN=old has expired"))
     );
 
-    let of_port = port(&good(&new, "n1"), &file(&old, "port", &[&old], &[]), 2101).expect("it is valid");
+    let of_port =
+        port(&good(&new, "n1"), &file(&old, "port", &[&old], &[]), 2101).expect("it is valid");
     assert_eq!(Vec::from_iter(of_port.iter().map(|one| one.not_after)), [2200, 2100].map(start_of));
 }
 
@@ -131,10 +142,14 @@ fn a_refusal_names_the_intermediate_that_is_at_fault() {
     for (fault, said) in faults {
         let bad = certified("bad", &key(), Some(&root), fault);
         let lower = certified("lower", &same, Some(&bad), |_| {});
-        for tls in [file(&bad, "a", &[&bad], &[&root]), file(&lower, "a", &[&bad, &lower], &[&root])] {
+        for tls in
+            [file(&bad, "a", &[&bad], &[&root]), file(&lower, "a", &[&bad, &lower], &[&root])]
+        {
             let why = why(&tls, "a", "cert");
             assert!(
-                why.starts_with(&format!("its intermediate certificate CN=bad is at fault: {said}")),
+                why.starts_with(&format!(
+                    "its intermediate certificate CN=bad is at fault: {said}"
+                )),
                 "{why}"
             );
             refuses(handshake(&unchecked(&tls), &good(&root, "b")).1, "or an intermediate");
@@ -145,7 +160,8 @@ fn a_refusal_names_the_intermediate_that_is_at_fault() {
         assert!(why(&tls, "a", "cert").starts_with(said));
     }
     // The former intermediate is not why another CA refuses the chain.
-    let [expired, valid] = [2020, 2300].map(|year| certified("issuing", &same, Some(&root), ends_in(year)));
+    let [expired, valid] =
+        [2020, 2300].map(|year| certified("issuing", &same, Some(&root), ends_in(year)));
     let said = why(&file(&valid, "a", &[&valid, &expired], &[&ca("other")]), "a", "cert");
     assert!(said.starts_with("it is signed by no CA") && said.contains("if CN=root is"), "{said}");
     // Nor does a path to a foreign CA help.
@@ -159,13 +175,16 @@ fn a_refusal_names_the_intermediate_that_is_at_fault() {
 #[test]
 fn the_redis_port_refuses_a_chain_for_its_real_fault() {
     let (root, node) = (ca("root"), good(&ca("other"), "n1"));
-    let [expired, valid] = [2020, 2300].map(|year| certified("issuing", &key(), Some(&root), ends_in(year)));
+    let [expired, valid] =
+        [2020, 2300].map(|year| certified("issuing", &key(), Some(&root), ends_in(year)));
     let refusal = |tls: &Tls| port(&node, tls, 2000).expect_err("it is invalid");
     assert!(
         refusal(&file(&expired, "a", &[&expired], &[]))
             .starts_with("the intermediate certificate CN=issuing has expired")
     );
-    assert!(refusal(&issue_with(&valid, "a", ends_in(2020))).starts_with("the certificate has expired"));
+    assert!(
+        refusal(&issue_with(&valid, "a", ends_in(2020))).starts_with("the certificate has expired")
+    );
     let tls = issue(&valid, "a");
     assert!(refusal(&Tls { cert: valid.pem() + &tls.cert, ..tls.clone() }).contains("wrong order"));
     assert!(refusal(&Tls { key: key().serialize_pem(), ..tls }).contains("does not belong"));
@@ -176,7 +195,8 @@ fn an_unsupported_constraint_is_not_called_a_forbidden_name() {
     let root = ca("root");
     let of_uris = certified("issuing", &key(), Some(&root), |params| {
         let permitted = [&[0x30, 15, 0xa0, 13, 0x30, 11, 0x86, 9][..], b"diskeyval"].concat();
-        params.custom_extensions = vec![CustomExtension::from_oid_content(&[2, 5, 29, 30], permitted)];
+        params.custom_extensions =
+            vec![CustomExtension::from_oid_content(&[2, 5, 29, 30], permitted)];
     });
     for tls in [file(&of_uris, "a", &[&of_uris], &[&root]), file(&of_uris, "a", &[], &[&of_uris])] {
         assert!(
@@ -186,7 +206,8 @@ fn an_unsupported_constraint_is_not_called_a_forbidden_name() {
     }
     let of_hosts = certified("issuing", &key(), Some(&root), |params| {
         let permitted_subtrees = vec![GeneralSubtree::DnsName("example.org".into())];
-        params.name_constraints = Some(NameConstraints { permitted_subtrees, excluded_subtrees: Vec::new() });
+        params.name_constraints =
+            Some(NameConstraints { permitted_subtrees, excluded_subtrees: Vec::new() });
     });
     let host = SanType::DnsName("example.com".try_into().expect("ASCII"));
     let tls = issue_with(&of_hosts, "a", |params| params.subject_alt_names.push(host));
@@ -198,8 +219,10 @@ fn an_unsupported_hash_is_not_blamed_on_the_key() {
     let root = ca("root");
     let tls = issue(&root, "a");
     let refusal = |last: u8| {
-        // The last byte of the identifier of ECDSA with SHA-256 names the hash. The certificate has it twice.
-        let (mut der, sha_256) = (chain(&tls.cert)[0].to_vec(), [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2]);
+        // The last byte of the identifier of ECDSA with SHA-256 names the hash. The certificate has
+        // it twice.
+        let (mut der, sha_256) =
+            (chain(&tls.cert)[0].to_vec(), [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2]);
         while let Some(at) = der.windows(8).position(|part| part == sha_256) {
             der[at + 7] = last;
         }

@@ -1,7 +1,8 @@
-//! The connections of observers, at a member. An observer is a client that also gets every committed entry.
+//! The connections of observers, at a member. An observer is a client that also gets every
+//! committed entry.
 //!
-//! Entries and answers share one queue, so an observer has applied an entry before it reads an answer that
-//! depends on the entry.
+//! Entries and answers share one queue, so an observer has applied an entry before it reads an
+//! answer that depends on the entry.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -15,7 +16,9 @@ use crate::transport::Transport;
 use crate::transport::client_wire::{CLIENT_VERSIONS, ClientMessage};
 use crate::transport::wire::write_client;
 use crate::types::entry::write_batch;
-use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Description, Index, Level, NodeId, Term};
+use crate::types::{
+    ClientKey, CloseReason, ClusterId, ConnId, Description, Index, Level, NodeId, Term,
+};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Observers {
@@ -116,8 +119,8 @@ impl ClientLinks {
 }
 
 impl Transport {
-    /// Turns the connection of a replica into that of an observer. With discovery, the certificate of a node
-    /// is enough to become a member, so it is enough for this.
+    /// Turns the connection of a replica into that of an observer. With discovery, the certificate
+    /// of a node is enough to become a member, so it is enough for this.
     pub(in crate::transport) fn observer_opened(
         &mut self,
         conn: ConnId,
@@ -129,7 +132,8 @@ impl Transport {
             return Err(CloseReason::NotAMember);
         }
         let Some(who) = self.links.get(&conn).map(|link| link.who.clone()) else { return Ok(()) };
-        let version = self.common_version(Identity::Node(who), versions, self.lowest_observer_version())?;
+        let version =
+            self.common_version(Identity::Node(who), versions, self.lowest_observer_version())?;
         self.clients.observers.refusal.clone().map_or(Ok(()), Err)?;
         if let Some(ours) = self.hello.cluster.filter(|ours| *ours != cluster) {
             return Err(CloseReason::OtherCluster { theirs: cluster, ours });
@@ -139,8 +143,11 @@ impl Transport {
         }
         let Some(link) = self.links.remove(&conn) else { return Ok(()) };
         let feed = Some(Feed { version, after, leader: None, description: Description::default() });
-        let link =
-            ClientLink { decoder: link.cutter, feed, ..ClientLink::new(&link.who.to_string(), self.now) };
+        let link = ClientLink {
+            decoder: link.cutter,
+            feed,
+            ..ClientLink::new(&link.who.to_string(), self.now)
+        };
         self.clients.links.insert(conn, link);
         self.clients.observers.are_any = true;
         if let Err(why) = self.welcome(conn, version, ClientKey::OBSERVERS) {
@@ -149,16 +156,21 @@ impl Transport {
         Ok(())
     }
 
-    /// Returns the version that an observer needs. Unlike a client, it has to understand every entry.
+    /// Returns the version that an observer needs. Unlike a client, it has to understand every
+    /// entry.
     fn lowest_observer_version(&self) -> u16 {
         Level::of_protocol(self.hello.versions.0).client_version()
     }
 
-    /// Disconnects the observers that do not understand the applied entries. They would report those as malformed.
+    /// Disconnects the observers that do not understand the applied entries. They would report
+    /// those as malformed.
     pub(in crate::transport) fn close_old_observers(&mut self) {
         let lowest = self.lowest_observer_version();
-        let versions =
-            self.clients.links.iter().filter_map(|(conn, link)| Some((*conn, link.feed.as_ref()?.version)));
+        let versions = self
+            .clients
+            .links
+            .iter()
+            .filter_map(|(conn, link)| Some((*conn, link.feed.as_ref()?.version)));
         let old: Vec<(ConnId, u16)> = versions.filter(|(_, version)| *version < lowest).collect();
         for (conn, version) in old {
             self.close_client(conn, CloseReason::Version { theirs: (CLIENT_VERSIONS.0, version) });
@@ -188,16 +200,19 @@ impl Transport {
         self.clients.observers.refusal = refusal;
     }
 
-    /// Sends the snapshots that are next, as far as their connections have room, beginning after the one that
-    /// was `served` last. `next` returns some bytes, and whether these are the last.
+    /// Sends the snapshots that are next, as far as their connections have room, beginning after
+    /// the one that was `served` last. `next` returns some bytes, and whether these are the last.
     pub(crate) fn send_states(
         &mut self,
         served: Option<ConnId>,
         mut next: impl FnMut(ConnId) -> Option<(Bytes, bool)>,
     ) {
         for is_first in [true, false] {
-            for (conn, link) in
-                self.clients.links.iter_mut().filter(|(conn, _)| (Some(**conn) > served) == is_first)
+            for (conn, link) in self
+                .clients
+                .links
+                .iter_mut()
+                .filter(|(conn, _)| (Some(**conn) > served) == is_first)
             {
                 link.encode();
                 while matches!(link.answers.front(), Some(Queued::State(_)))
@@ -211,8 +226,8 @@ impl Transport {
         }
     }
 
-    /// Queues for each observer what `next` returns after its last entry, and then the leader. An observer
-    /// for which more than `limit` bytes wait is disconnected.
+    /// Queues for each observer what `next` returns after its last entry, and then the leader. An
+    /// observer for which more than `limit` bytes wait is disconnected.
     pub(crate) fn feed_observers(
         &mut self,
         mut next: impl FnMut(ConnId, Index) -> Option<Queued>,
@@ -224,8 +239,8 @@ impl Transport {
         for (conn, link) in &mut self.clients.links {
             let Some(feed) = &mut link.feed else { continue };
             self.clients.observers.are_any = true;
-            // The term comes before the entries that were committed in it. The first leader that is named
-            // ends the catching up.
+            // The term comes before the entries that were committed in it. The first leader that is
+            // named ends the catching up.
             if feed.leader.as_ref().is_none_or(|(_, told)| *told != term) {
                 let id = feed.leader.as_ref().and(leader).cloned();
                 feed.leader = Some((id.clone(), term));
@@ -238,9 +253,11 @@ impl Transport {
                 link.waiting += queued.bytes();
                 link.answers.push_back(queued);
             }
-            if feed.leader.as_ref().is_none_or(|(told, of)| (told.as_ref(), *of) != (leader, term)) {
+            if feed.leader.as_ref().is_none_or(|(told, of)| (told.as_ref(), *of) != (leader, term))
+            {
                 feed.leader = Some((leader.cloned(), term));
-                link.answers.push_back(Queued::Message(ClientMessage::LedBy { id: leader.cloned(), term }));
+                link.answers
+                    .push_back(Queued::Message(ClientMessage::LedBy { id: leader.cloned(), term }));
             }
             slow.extend((link.waiting > limit).then_some(*conn));
         }

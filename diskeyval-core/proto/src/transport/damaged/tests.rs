@@ -41,7 +41,10 @@ fn heard(end: &Endpoint) -> (bool, Option<&str>, PeerState) {
 fn a_link_to_a_damaged_node_carries_no_consensus() {
     let (mut a, b) = linked(Some(ClusterId(7)));
     let deliveries: Vec<Delivery> = core::iter::from_fn(|| a.transport.next_delivery()).collect();
-    assert!(matches!(&deliveries[..], [Delivery::UpDamaged(peer)] if *peer == id("b")), "{deliveries:?}");
+    assert!(
+        matches!(&deliveries[..], [Delivery::UpDamaged(peer)] if *peer == id("b")),
+        "{deliveries:?}"
+    );
     assert_eq!(heard(&a), (false, Some(DAMAGED), PeerState::InCluster(ClusterId(7))));
     assert!(!a.transport.is_linked(&id("b")) && b.transport.is_linked(&id("a")));
 }
@@ -58,12 +61,17 @@ fn a_damaged_node_only_gets_reset_permissions_and_the_member_list() {
     let (mut a, mut b) = linked(None);
     while b.transport.next_delivery().is_some() {}
     send(&mut a, "b", commit());
-    assert!(!a.transport.send_service(&id("b"), Service::Read { question: 1, by_lease: false }, &[]));
+    assert!(!a.transport.send_service(
+        &id("b"),
+        Service::Read { question: 1, by_lease: false },
+        &[]
+    ));
     assert!(a.transport.send_service(&id("b"), Service::Members { known: Vec::new() }, &[]));
     send(&mut a, "b", offer());
     carry(&mut a, &mut b, ConnId(1));
     let deliveries: Vec<Delivery> = core::iter::from_fn(|| b.transport.next_delivery()).collect();
-    let [Delivery::Service(_, Service::Members { .. }, _), Delivery::Raft(from, message)] = &deliveries[..]
+    let [Delivery::Service(_, Service::Members { .. }, _), Delivery::Raft(from, message)] =
+        &deliveries[..]
     else {
         panic!("{deliveries:?}")
     };

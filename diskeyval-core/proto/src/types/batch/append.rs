@@ -1,8 +1,8 @@
-//! The keys of appends: a prefix, the revision of the batch in 16 hexadecimal digits, and the number of the
-//! append in 4.
+//! The keys of appends: a prefix, the revision of the batch in 16 hexadecimal digits, and the
+//! number of the append in 4.
 //!
-//! Until a batch is applied, the key has zeros in the place of these digits. So every limit counts its full
-//! length.
+//! Until a batch is applied, the key has zeros in the place of these digits. So every limit counts
+//! its full length.
 
 use alloc::vec::Vec;
 
@@ -15,7 +15,8 @@ use crate::types::KeyRange;
 /// The number of digits after the prefix.
 pub(super) const DIGITS: usize = 20;
 
-/// Returns the key of the append with the number `nth`, counted from 0, in the batch with this revision.
+/// Returns the key of the append with the number `nth`, counted from 0, in the batch with this
+/// revision.
 pub fn appended_key(prefix: &[u8], revision: u64, nth: u16) -> Bytes {
     let number = u128::from(revision) << 16 | u128::from(nth);
     let digit = |place: usize| b"0123456789abcdef"[(number >> (4 * place)) as usize & 0xf];
@@ -30,10 +31,11 @@ pub fn prefix_of_appended(key: &[u8]) -> &[u8] {
     &key[..key.len().saturating_sub(DIGITS)]
 }
 
-/// Returns the range from the key of an append on, in which the keys of later appends with its prefix lie.
+/// Returns the range from the key of an append on, in which the keys of later appends with its
+/// prefix lie.
 ///
-/// It ends where the first digit changes, which takes 2^60 revisions. So other keys with the prefix, such as
-/// `feed/cursor`, are not in it.
+/// It ends where the first digit changes, which takes 2^60 revisions. So other keys with the
+/// prefix, such as `feed/cursor`, are not in it.
 pub fn appended_from(key: Bytes) -> KeyRange {
     let through_first_digit = key.len().min(prefix_of_appended(&key).len() + 1);
     let end = KeyRange::prefix(key.slice(..through_first_digit)).end().cloned();
@@ -41,7 +43,8 @@ pub fn appended_from(key: Bytes) -> KeyRange {
 }
 
 impl Operations {
-    /// Returns the operations as the entry with this revision carries them out: each append has its key.
+    /// Returns the operations as the entry with this revision carries them out: each append has its
+    /// key.
     pub(crate) fn iter_at(&self, revision: u64) -> impl Iterator<Item = Op> + use<> {
         let mut appends = 0;
         self.iter().map(move |mut op| {
@@ -71,7 +74,9 @@ mod tests {
         for revision in [7, 1 << 62] {
             let key = |revision, nth| appended_key(b"feed/", revision, nth);
             let later = appended_from(key(revision, 1));
-            assert!(later.contains(&key(revision, 1)) && later.contains(&key(revision + (1 << 59), 0)));
+            assert!(
+                later.contains(&key(revision, 1)) && later.contains(&key(revision + (1 << 59), 0))
+            );
             assert!(!later.contains(&key(revision, 0)) && !later.contains(b"feed/cursor"));
         }
     }

@@ -9,14 +9,15 @@ use crate::types::LeaseId;
 
 /// Random number of a client's process. A program that knows it can use the leases of that process.
 ///
-/// If the process is an instance of the client, only the first 6 bytes are random. The next 6 stand for the instance, and the
-/// last 4 for the name in the certificate, which a client cannot choose. So a node finds the sessions of former processes.
+/// If the process is an instance of the client, only the first 6 bytes are random. The next 6 stand
+/// for the instance, and the last 4 for the name in the certificate, which a client cannot choose.
+/// So a node finds the sessions of former processes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ClientKey(pub(crate) u128);
 
 impl ClientKey {
-    /// The key of all replicas with discovery. It is not zero: that is the owner of the leases of other nodes, and a snapshot has the sessions of clients
-    /// only if a lease has another owner.
+    /// The key of all replicas with discovery. It is not zero: that is the owner of the leases of
+    /// other nodes, and a snapshot has the sessions of clients only if a lease has another owner.
     pub(crate) const OBSERVERS: ClientKey = ClientKey(1);
 
     /// Returns `true` if no remote client may have this key.

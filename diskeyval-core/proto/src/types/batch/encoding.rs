@@ -25,8 +25,8 @@ pub(crate) struct Operations {
     pub(crate) count: u32,
     /// The highest level of an operation.
     pub(crate) level: Level,
-    /// The time in milliseconds by the clock of the leader that has appended the batch. Before that, it is 0, or names a
-    /// placeholder (`placeholder.rs`).
+    /// The time in milliseconds by the clock of the leader that has appended the batch. Before
+    /// that, it is 0, or names a placeholder (`placeholder.rs`).
     pub(crate) time: u64,
     /// The client that has sent the batch, if it was none of the node's program.
     pub(crate) client: Option<Box<ClientWrite>>,
@@ -117,7 +117,11 @@ pub(super) fn encode(ops: &[Op]) -> Bytes {
 /// Returns about how many bytes an operation takes.
 fn size(op: &Op) -> usize {
     24 + op.key.len()
-        + if let Action::Set(value, _) | Action::Append(value, _) = &op.action { value.len() } else { 0 }
+        + if let Action::Set(value, _) | Action::Append(value, _) = &op.action {
+            value.len()
+        } else {
+            0
+        }
 }
 
 fn write(op: &Op, out: &mut BytesMut) {
@@ -131,9 +135,10 @@ fn write(op: &Op, out: &mut BytesMut) {
         Action::Patch(Patch(patch), expiry) => {
             (ActionHead::Patch { patch_len: length(patch), expiry: (*expiry).into() }, Some(patch))
         }
-        Action::CheckCount { end, within } => {
-            (ActionHead::CheckCount { end_len: end.as_ref().map(length), within: *within }, end.as_ref())
-        }
+        Action::CheckCount { end, within } => (
+            ActionHead::CheckCount { end_len: end.as_ref().map(length), within: *within },
+            end.as_ref(),
+        ),
         Action::Append(value, expiry) => {
             (ActionHead::Append { value_len: length(value), expiry: (*expiry).into() }, Some(value))
         }
@@ -149,7 +154,9 @@ fn write(op: &Op, out: &mut BytesMut) {
         Some(Condition::Exists) => (ConditionHead::Exists, None),
         Some(Condition::AbsentSince(revision)) => (ConditionHead::AbsentSince(*revision), None),
         Some(Condition::Is(Expect::Absent)) => (ConditionHead::Absent, None),
-        Some(Condition::Is(Expect::Revision(revision))) => (ConditionHead::Revision(*revision), None),
+        Some(Condition::Is(Expect::Revision(revision))) => {
+            (ConditionHead::Revision(*revision), None)
+        }
         Some(Condition::Is(Expect::Value(expected))) => {
             (ConditionHead::Value { len: length(expected) }, Some(expected))
         }
@@ -159,7 +166,8 @@ fn write(op: &Op, out: &mut BytesMut) {
     value.into_iter().chain(expected).for_each(|part| out.put_slice(part));
 }
 
-/// Takes the first operation from the bytes; `None` if there is no valid one. Its parts are slices of them.
+/// Takes the first operation from the bytes; `None` if there is no valid one. Its parts are slices
+/// of them.
 fn take(bytes: &mut Bytes) -> Option<Op> {
     let (head, rest): (Head, _) = postcard::take_from_bytes(bytes).ok()?;
     let head_len = bytes.len() - rest.len();
@@ -173,8 +181,12 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ActionHead::Check => Action::Check,
         ActionHead::CheckNone => Action::CheckNone,
         ActionHead::Set { value_len, expiry } => Action::Set(part(value_len)?, expiry.into()),
-        ActionHead::Patch { patch_len, expiry } => Action::Patch(Patch(part(patch_len)?), expiry.into()),
-        ActionHead::CheckCount { end_len: None, within } => Action::CheckCount { end: None, within },
+        ActionHead::Patch { patch_len, expiry } => {
+            Action::Patch(Patch(part(patch_len)?), expiry.into())
+        }
+        ActionHead::CheckCount { end_len: None, within } => {
+            Action::CheckCount { end: None, within }
+        }
         ActionHead::CheckCount { end_len: Some(len), within } => {
             Action::CheckCount { end: Some(part(len)?), within }
         }
@@ -182,7 +194,9 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ActionHead::Delete => Action::Delete,
         ActionHead::Expire(expiry) => Action::Expire(expiry.into()),
         ActionHead::Add { by, within } => Action::Add { by, within },
-        ActionHead::Grant(millis) => Action::Lease(LeaseAction::Grant(Duration::from_millis(millis))),
+        ActionHead::Grant(millis) => {
+            Action::Lease(LeaseAction::Grant(Duration::from_millis(millis)))
+        }
         ActionHead::Renew(lease) => Action::Lease(LeaseAction::Renew(lease)),
         ActionHead::Revoke(lease) => Action::Lease(LeaseAction::Revoke(lease)),
     };
@@ -197,7 +211,8 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
     Some(Op { key, action, condition, mistake: None })
 }
 
-/// Returns the head and the key of the first operation, and the bytes after it. Nothing is shared, so this is cheaper than [`take`].
+/// Returns the head and the key of the first operation, and the bytes after it. Nothing is shared,
+/// so this is cheaper than [`take`].
 fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
     let (head, rest): (Head, _) = postcard::take_from_bytes(bytes).ok()?;
     let value = match head.action {
@@ -222,8 +237,8 @@ impl Operations {
         (self.count == 1).then(|| peek(&self.bytes))?.map(|(_, key, _)| key)
     }
 
-    /// Returns the command that does the same, if this only sets or appends one key that does not expire.
-    /// `may_append` says whether nothing is in the way of an appended key.
+    /// Returns the command that does the same, if this only sets or appends one key that does not
+    /// expire. `may_append` says whether nothing is in the way of an appended key.
     pub(crate) fn plain_set(
         &self,
         revision: u64,
@@ -231,7 +246,8 @@ impl Operations {
     ) -> Option<Command> {
         let (head, key, _) = (self.count == 1).then(|| peek(&self.bytes))??;
         let is_append = matches!(head.action, ActionHead::Append { .. });
-        let (ActionHead::Set { value_len, expiry } | ActionHead::Append { value_len, expiry }) = head.action
+        let (ActionHead::Set { value_len, expiry } | ActionHead::Append { value_len, expiry }) =
+            head.action
         else {
             return None;
         };
@@ -247,7 +263,12 @@ impl Operations {
     }
 
     /// Returns the operations in these bytes. `None` if they are not exactly so many valid ones.
-    pub(crate) fn parse(independent: bool, count: u32, time: u64, bytes: Bytes) -> Option<Operations> {
+    pub(crate) fn parse(
+        independent: bool,
+        count: u32,
+        time: u64,
+        bytes: Bytes,
+    ) -> Option<Operations> {
         let (rest, level) = (0..count).try_fold((&bytes[..], Level::Two), |(rest, level), _| {
             let (head, _, rest) = peek(rest)?;
             head.is_valid().then(|| (rest, level.max(head.level())))
@@ -291,7 +312,8 @@ mod tests {
             Op::lease(LeaseAction::Grant(Duration::from_millis(u64::MAX))),
             Op::lease(LeaseAction::Renew(LeaseId(3))),
             Op::lease(LeaseAction::Revoke(LeaseId(3))),
-            Op::new("k", Action::Patch(Patch::new(b"new", &[]), Expiry::Keep)).only_if(Expect::Revision(4)),
+            Op::new("k", Action::Patch(Patch::new(b"new", &[]), Expiry::Keep))
+                .only_if(Expect::Revision(4)),
             Op::delete("k").with_condition(Condition::AbsentSince(9)),
             Op::check_count(KeyRange::prefix("seats/"), 0..=9),
             Op::check_count(KeyRange::all(), 1..=u64::MAX),
@@ -302,7 +324,8 @@ mod tests {
     #[test]
     fn encoding_and_decoding_preserve_everything() {
         let ops = every_kind();
-        let operations = Batch::from(ops.clone()).independent().into_operations().expect("no mistake");
+        let operations =
+            Batch::from(ops.clone()).independent().into_operations().expect("no mistake");
         assert!(operations.iter().eq(ops));
         let Operations { independent, count, time, bytes, .. } = operations.clone();
         assert_eq!(Operations::parse(independent, count, time, bytes), Some(operations));

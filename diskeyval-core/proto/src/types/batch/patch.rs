@@ -1,10 +1,12 @@
-//! Patches: a new value, given as the parts of the former value that it keeps and the bytes between them.
+//! Patches: a new value, given as the parts of the former value that it keeps and the bytes between
+//! them.
 //!
 //! ```text
 //! patch = postcard(bytes to skip, bytes to keep, bytes to insert)*
 //! ```
 //!
-//! A patch reads the former value once, from its start. So a value grows by no more than the size of its patch.
+//! A patch reads the former value once, from its start. So a value grows by no more than the size
+//! of its patch.
 
 use alloc::vec::Vec;
 
@@ -35,7 +37,8 @@ impl Patch {
             let step = (run.from - read, run.len, &value[run.to + run.len..end]);
             read = run.from + run.len;
             if step != (0, 0, &[][..]) {
-                postcard::serialize_with_flavor(&step, &mut patch).expect("memory is the only limit");
+                postcard::serialize_with_flavor(&step, &mut patch)
+                    .expect("memory is the only limit");
             }
         }
         Patch(patch.into())
@@ -46,12 +49,14 @@ impl Patch {
         self.0.len()
     }
 
-    /// Returns the steps: how many bytes to skip, how many to keep, and what to insert. Bytes that are no step end the patch.
+    /// Returns the steps: how many bytes to skip, how many to keep, and what to insert. Bytes that
+    /// are no step end the patch.
     pub fn steps(&self) -> impl Iterator<Item = (usize, usize, &[u8])> {
         let mut rest = &self.0[..];
         core::iter::from_fn(move || {
             // With 32 bits, every machine reads the same steps.
-            let ((skip, keep, inserted), after): ((u32, u32, _), _) = postcard::take_from_bytes(rest).ok()?;
+            let ((skip, keep, inserted), after): ((u32, u32, _), _) =
+                postcard::take_from_bytes(rest).ok()?;
             rest = after;
             Some((skip as usize, keep as usize, inserted))
         })
@@ -59,8 +64,9 @@ impl Patch {
 
     /// Returns the length of the new value.
     pub(crate) fn value_len(&self) -> usize {
-        self.steps()
-            .fold(0, |len, (_, keep, inserted)| len.saturating_add(keep).saturating_add(inserted.len()))
+        self.steps().fold(0, |len, (_, keep, inserted)| {
+            len.saturating_add(keep).saturating_add(inserted.len())
+        })
     }
 
     /// Returns the new value, or `None` if the former one is too short.

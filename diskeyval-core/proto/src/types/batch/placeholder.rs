@@ -1,7 +1,8 @@
 //! Placeholders: revisions in a batch that only the leader knows.
 //!
-//! The leader fills them in as it appends the batch, so the log has only ordinary operations. A placeholder is revision 0, which no key
-//! and no lease has. So if the leader cannot fill it in, the operation does not match, and the writer takes the slower way.
+//! The leader fills them in as it appends the batch, so the log has only ordinary operations. A
+//! placeholder is revision 0, which no key and no lease has. So if the leader cannot fill it in,
+//! the operation does not match, and the writer takes the slower way.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -17,11 +18,13 @@ use crate::types::{Expect, Expiry, Index, LeaseId};
 pub(crate) enum Placeholder {
     /// The lease that the batch grants, in the name and the expiry of a key in the queue of a lock.
     OwnLease,
-    /// The revision of the link before this one, in the condition. The first link of a chain has an ordinary condition.
+    /// The revision of the link before this one, in the condition. The first link of a chain has an
+    /// ordinary condition.
     Predecessor(ChainLink),
 }
 
-/// The place of a transaction in a chain, in which each was computed from the changes of the one before.
+/// The place of a transaction in a chain, in which each was computed from the changes of the one
+/// before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ChainLink {
     /// A number above 0 and below 2^56, which the process uses for no other chain.
@@ -52,7 +55,8 @@ impl Batch {
     pub(crate) fn entering(queue: &Bytes, name: Bytes, ttl: Duration, only_if_free: bool) -> Batch {
         let check = only_if_free.then(|| Op::check_none(queue.clone()));
         let enter = Op::set(key_in_queue(queue, LeaseId(0)), name).expires(LeaseId(0));
-        let ops: Vec<Op> = check.into_iter().chain([Op::lease(LeaseAction::Grant(ttl)), enter]).collect();
+        let ops: Vec<Op> =
+            check.into_iter().chain([Op::lease(LeaseAction::Grant(ttl)), enter]).collect();
         Batch::from(ops).independent().with_placeholder(Placeholder::OwnLease)
     }
 
@@ -115,16 +119,20 @@ mod tests {
     fn placeholders_keep_their_numbers() {
         let link = Placeholder::Predecessor(ChainLink { chain: 3, position: 255 });
         for (placeholder, time) in [(Placeholder::OwnLease, 1), (link, 0x3ff)] {
-            assert_eq!((placeholder.encode(), Placeholder::decode(time)), (time, Some(placeholder)));
+            assert_eq!(
+                (placeholder.encode(), Placeholder::decode(time)),
+                (time, Some(placeholder))
+            );
         }
         assert_eq!([0, 2].map(Placeholder::decode), [None, None]);
     }
 
     #[test]
     fn only_the_key_of_a_lock_gets_another_name() {
-        for (queue, key, lease) in
-            [("lock/1/a/", "lock/1/a/000000000000002a", 42), ("other/", "other/0000000000000000", 0)]
-        {
+        for (queue, key, lease) in [
+            ("lock/1/a/", "lock/1/a/000000000000002a", 42),
+            ("other/", "other/0000000000000000", 0),
+        ] {
             let batch = Batch::entering(&queue.into(), "n1".into(), Duration::from_secs(1), true);
             let mut operations = batch.into_operations().expect("no mistake");
             operations.fill_in_lease(Index(42));

@@ -23,19 +23,23 @@ pub struct BatchResult {
     /// The result of each operation, in order.
     #[serde(deserialize_with = "bounded::<MAX_OPERATIONS, _, _>")]
     pub results: Vec<OpResult>,
-    /// The value that was read back, if the node that answers still has it. It is no part of the replicated state.
+    /// The value that was read back, if the node that answers still has it. It is no part of the
+    /// replicated state.
     #[serde(skip)]
     pub(crate) value: Option<Bytes>,
-    /// The batch has entered the queue of a lock, and the node that answers has no other key in it. Not replicated either.
+    /// The batch has entered the queue of a lock, and the node that answers has no other key in it.
+    /// Not replicated either.
     #[serde(skip)]
     pub(crate) holds_lock: bool,
-    /// For so many milliseconds, further updates of the changed keys should give way to a far member. Not replicated either.
+    /// For so many milliseconds, further updates of the changed keys should give way to a far
+    /// member. Not replicated either.
     #[serde(skip)]
     pub(crate) pause_ms: u32,
 }
 
 impl BatchResult {
-    /// Returns the key of an [`append`](super::Op::append) with this prefix. `nth` counts all appends of the batch, from 0.
+    /// Returns the key of an [`append`](super::Op::append) with this prefix. `nth` counts all
+    /// appends of the batch, from 0.
     pub fn appended(&self, prefix: impl IntoBytes, nth: u16) -> Bytes {
         appended_key(&prefix.into_bytes(), self.revision, nth)
     }
@@ -67,8 +71,8 @@ pub enum OpResult {
     },
     /// The value is no number that can be a counter. The operation had no effect.
     NotANumber,
-    /// The sum would lie outside of the bounds, or of what a counter can be; or the number of keys in a range lies outside
-    /// of its bounds. The operation had no effect.
+    /// The sum would lie outside of the bounds, or of what a counter can be; or the number of keys
+    /// in a range lies outside of its bounds. The operation had no effect.
     OutOfRange {
         /// The value of the counter, which stays, or the number of keys.
         value: i64,
@@ -80,7 +84,8 @@ pub enum OpResult {
     },
     /// The lease has ended. The operation had no effect.
     NoSuchLease,
-    /// The lease has 4096 keys already, or the cluster has 65,536 leases. The operation had no effect.
+    /// The lease has 4096 keys already, or the cluster has 65,536 leases. The operation had no
+    /// effect.
     LeaseFull,
     /// The operation had no effect, because another one of the batch did not match.
     Skipped,
@@ -111,7 +116,8 @@ impl OpResult {
 pub(crate) enum WriteResult {
     Command(Outcome),
     Batch(Box<BatchResult>),
-    /// The revision of a batch that has set one key. Most writes from outside are, and this needs no memory of its own.
+    /// The revision of a batch that has set one key. Most writes from outside are, and this needs
+    /// no memory of its own.
     OneSet(u64),
 }
 
@@ -138,7 +144,9 @@ impl WriteResult {
         match self {
             WriteResult::Command(outcome) => Err(outcome),
             WriteResult::Batch(result) => Ok(*result),
-            WriteResult::OneSet(revision) => Ok(BatchResult::new(revision, true, alloc::vec![OpResult::Set])),
+            WriteResult::OneSet(revision) => {
+                Ok(BatchResult::new(revision, true, alloc::vec![OpResult::Set]))
+            }
         }
     }
 }

@@ -11,8 +11,8 @@ use crate::types::NodeId;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Doubt {
-    /// The time limit was reached after the request was sent to a leader, or while its result was being
-    /// written.
+    /// The time limit was reached after the request was sent to a leader, or while its result was
+    /// being written.
     Deadline {
         /// What prevented an answer.
         why: String,
@@ -28,12 +28,12 @@ pub enum Doubt {
         /// Why it was refused.
         why: String,
     },
-    /// This node was recovered alone as a new cluster, and cannot learn the outcome in the former one
-    /// ([`Request::Recover`](crate::Request::Recover)).
+    /// This node was recovered alone as a new cluster, and cannot learn the outcome in the former
+    /// one ([`Request::Recover`](crate::Request::Recover)).
     #[doc(alias = "force-new-cluster")]
     GoesOnAlone,
-    /// The successor was asked to start an election, but did not become leader within an election timeout. It
-    /// may still do so.
+    /// The successor was asked to start an election, but did not become leader within an election
+    /// timeout. It may still do so.
     MayStillLead {
         /// The successor.
         node: NodeId,
@@ -52,21 +52,26 @@ impl fmt::Display for Doubt {
             Doubt::Stopped => f.write_str("the node was stopped before an answer came"),
             Doubt::Halted(fault) => write!(f, "the node halted before an answer came: {fault}"),
             Doubt::SessionEnded => f.write_str(
-                "the cluster has ended this node's session, and an earlier attempt may have had its effect",
+                "the cluster has ended this node's session, and an earlier attempt may have had \
+                 its effect",
             ),
             Doubt::RetryRefused { why } => {
-                write!(f, "an earlier attempt may have had its effect, and another was refused: {why}")
+                write!(
+                    f,
+                    "an earlier attempt may have had its effect, and another was refused: {why}"
+                )
             }
             Doubt::NoResult { why } => {
                 write!(f, "the write has taken effect, but its result could not be read: {why}")
             }
             Doubt::GoesOnAlone => f.write_str(
-                "this node was recovered alone, and cannot learn the outcome from its former cluster",
+                "this node was recovered alone, and cannot learn the outcome from its former \
+                 cluster",
             ),
             Doubt::MayStillLead { node } => write!(
                 f,
-                "{node} was asked to take over and did not within an election timeout; the old leader continues, \
-                 and {node} may still replace it"
+                "{node} was asked to take over and did not within an election timeout; the old \
+                 leader continues, and {node} may still replace it"
             ),
         }
     }

@@ -33,11 +33,11 @@ pub enum Fault {
     },
     /// The node's directory cannot be used.
     Storage(StorageFault),
-    /// The cluster has admitted another incarnation of this node: a process with the same id has replaced
-    /// this one.
+    /// The cluster has admitted another incarnation of this node: a process with the same id has
+    /// replaced this one.
     Superseded,
-    /// The keys of this node do not match the hash that is updated with every change: the memory of the
-    /// machine is faulty, or there is a bug.
+    /// The keys of this node do not match the hash that is updated with every change: the memory of
+    /// the machine is faulty, or there is a bug.
     Corrupted {
         /// Index of the last entry that the state reflects.
         at: Index,
@@ -48,7 +48,8 @@ pub enum Fault {
         /// The text of the panic, or the error of the operating system.
         why: String,
     },
-    /// This process is a forked child, and the node belongs to its parent, where it is not affected.
+    /// This process is a forked child, and the node belongs to its parent, where it is not
+    /// affected.
     Forked,
 }
 
@@ -58,7 +59,8 @@ impl fmt::Display for Fault {
             Fault::Diverged { at } => {
                 write!(
                     f,
-                    "the state of this node differs from the majority's at index {at}: restart it empty"
+                    "the state of this node differs from the majority's at index {at}: restart it \
+                     empty"
                 )
             }
             Fault::NoAgreement { at } => {
@@ -67,22 +69,28 @@ impl fmt::Display for Fault {
             Fault::CommittedOverwritten { at } => {
                 write!(
                     f,
-                    "a leader asked to overwrite the committed entry {at}: a member lost what it had promised"
+                    "a leader asked to overwrite the committed entry {at}: a member lost what it \
+                     had promised"
                 )
             }
             Fault::Superseded => f.write_str(
-                "another process with this node id was admitted while this one was away: stop the other process, and \
-                 start this one with an empty directory; or, if the other is the one you want, leave this one stopped",
+                "another process with this node id was admitted while this one was away: stop the \
+                 other process, and start this one with an empty directory; or, if the other is \
+                 the one you want, leave this one stopped",
             ),
             Fault::Unreadable { at } => write!(f, "the committed entry {at} cannot be understood"),
             Fault::Corrupted { at } => write!(
                 f,
-                "the keys at index {at} do not add up to the hash that was kept of them: this machine's memory has failed, or this is a bug"
+                "the keys at index {at} do not add up to the hash that was kept of them: this \
+                 machine's memory has failed, or this is a bug"
             ),
             Fault::Storage(why) => why.fmt(f),
-            Fault::Crashed { why } => write!(f, "the node has crashed ({why}): restart it, and report this as a bug"),
+            Fault::Crashed { why } => {
+                write!(f, "the node has crashed ({why}): restart it, and report this as a bug")
+            }
             Fault::Forked => f.write_str(
-                "this process was forked, and has none of the threads of its parent: start nodes and clients after the fork",
+                "this process was forked, and has none of the threads of its parent: start nodes \
+                 and clients after the fork",
             ),
         }
     }

@@ -57,13 +57,21 @@ impl fmt::Display for Hindrance {
                 write!(f, "the leader {leader} has no link to {node}")
             }
             Hindrance::NotCaughtUp { leader, node } => {
-                write!(f, "{node} has not caught up within an election timeout, and {leader} goes on leading")
+                write!(
+                    f,
+                    "{node} has not caught up within an election timeout, and {leader} goes on \
+                     leading"
+                )
             }
             Hindrance::UnderWay { to: Some(to) } => {
                 write!(f, "leadership is being handed over to {to} already")
             }
-            Hindrance::UnderWay { to: None } => f.write_str("leadership is being handed over already"),
-            Hindrance::NobodyElse { leader } => write!(f, "the leader {leader} reaches no other voter"),
+            Hindrance::UnderWay { to: None } => {
+                f.write_str("leadership is being handed over already")
+            }
+            Hindrance::NobodyElse { leader } => {
+                write!(f, "the leader {leader} reaches no other voter")
+            }
         }
     }
 }

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{ClusterId, Incarnation, Index, NodeId};
 
-/// End of the goodbye message to a node that has lost acknowledged entries. The receiver compares it, so this
-/// text is part of the wire protocol.
+/// End of the goodbye message to a node that has lost acknowledged entries. The receiver compares
+/// it, so this text is part of the wire protocol.
 pub(crate) const PUT_BACK: &str = "and no longer holds it: its storage was put back or lost";
 
 /// Reason why a connection was closed or refused.
@@ -27,9 +27,11 @@ pub enum CloseReason {
         /// Node id in the hello.
         claimed: NodeId,
     },
-    /// The peer has the certificate of a client that may not use this node ([`Config::clients`](crate::Config::clients)).
+    /// The peer has the certificate of a client that may not use this node
+    /// ([`Config::clients`](crate::Config::clients)).
     NotANode,
-    /// This node serves no clients now: it is not admitted, or has known no leader for an election timeout.
+    /// This node serves no clients now: it is not admitted, or has known no leader for an election
+    /// timeout.
     NotServing,
     /// Too many clients are connected.
     ManyClients {
@@ -101,8 +103,8 @@ pub enum CloseReason {
         /// The limit, `maxPerIdentity`.
         limit: usize,
     },
-    /// The follower has lost log entries that it had acknowledged: its directory was restored from a copy, or
-    /// lost writes.
+    /// The follower has lost log entries that it had acknowledged: its directory was restored from
+    /// a copy, or lost writes.
     WentBack {
         /// Last log index that it had acknowledged.
         acknowledged: Index,
@@ -120,8 +122,8 @@ pub enum CloseReason {
     Goodbye(String),
     /// The connection broke, with this error.
     Broken(String),
-    /// The node belongs to a cluster that was not recovered or restored from that of this client. There the client would read
-    /// older data than it has seen, and get lower fencing tokens.
+    /// The node belongs to a cluster that was not recovered or restored from that of this client.
+    /// There the client would read older data than it has seen, and get lower fencing tokens.
     NoSuccessor {
         /// Id of its cluster.
         theirs: ClusterId,
@@ -133,10 +135,15 @@ pub enum CloseReason {
 }
 
 impl CloseReason {
-    /// Returns the reason for the goodbye that a client has got. A node that is too old for it names no remedy, so this adds one.
+    /// Returns the reason for the goodbye that a client has got. A node that is too old for it
+    /// names no remedy, so this adds one.
     pub(crate) fn of_goodbye(text: String) -> CloseReason {
         let lacks_remedy = text.ends_with(NO_COMMON_VERSION);
-        CloseReason::Goodbye(if lacks_remedy { alloc::format!("{text}: {HOW_TO_UPGRADE}") } else { text })
+        CloseReason::Goodbye(if lacks_remedy {
+            alloc::format!("{text}: {HOW_TO_UPGRADE}")
+        } else {
+            text
+        })
     }
 
     /// Returns `true` if the peer belongs to another cluster whose CA this node trusts.
@@ -151,7 +158,8 @@ const REPLACED: &str = "another connection to the same node is kept";
 
 /// Every release says this of a version.
 const NO_COMMON_VERSION: &str = "of the protocol, and this node none of them";
-const HOW_TO_UPGRADE: &str = "upgrade the older program. Nodes before 0.1.7 must go to 0.1.7 first, or all be stopped and upgraded together";
+const HOW_TO_UPGRADE: &str = "upgrade the older program. Nodes before 0.1.7 must go to 0.1.7 \
+                              first, or all be stopped and upgraded together";
 
 impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -163,16 +171,17 @@ impl fmt::Display for CloseReason {
                 write!(f, "its hello says {claimed}, its certificate does not")
             }
             CloseReason::NotANode => f.write_str(
-                "its certificate is that of a client, and this node does not let it in: allow it there (`--allow-client NAME`)",
+                "its certificate is that of a client, and this node does not let it in: allow it \
+                 there (`--allow-client NAME`)",
             ),
-            CloseReason::NotServing => {
-                f.write_str("the node serves no clients now: it is not admitted, or knows no leader")
-            }
+            CloseReason::NotServing => f.write_str(
+                "the node serves no clients now: it is not admitted, or knows no leader",
+            ),
             // Clients of all releases know a passing refusal by the end of this text.
             CloseReason::NoCluster => write!(
                 f,
-                "there is no cluster until an operator brings its volumes back, restores a backup, or runs `diskeyval ctl init` for a \
-                new one; {}",
+                "there is no cluster until an operator brings its volumes back, restores a \
+                 backup, or runs `diskeyval ctl init` for a new one; {}",
                 CloseReason::NotServing
             ),
             CloseReason::ManyClients { limit } => {
@@ -180,32 +189,50 @@ impl fmt::Display for CloseReason {
             }
             CloseReason::OwnName => f.write_str("its certificate carries this node's own name"),
             CloseReason::NotAMember => f.write_str(
-                "it is not a member of this cluster: add it first (`add ID=HOST:PORT`, at a member)",
+                "it is not a member of this cluster: add it first (`add ID=HOST:PORT`, at a \
+                 member)",
             ),
-            CloseReason::ClusterName { theirs } => write!(f, "it belongs to a cluster named {theirs:?}"),
+            CloseReason::ClusterName { theirs } => {
+                write!(f, "it belongs to a cluster named {theirs:?}")
+            }
             CloseReason::OtherCluster { theirs, ours } => {
-                write!(f, "it belongs to cluster {theirs}, and this node to {ours}: they are separate clusters")
+                write!(
+                    f,
+                    "it belongs to cluster {theirs}, and this node to {ours}: they are separate \
+                     clusters"
+                )
             }
             CloseReason::NoSuccessor { theirs, ours } => write!(
                 f,
-                "the node belongs to cluster {theirs}, which is no successor of the client's cluster {ours}: bring back that cluster's \
-                 directories, or restore its backup. If the cluster was created anew on purpose, restart the client"
+                "the node belongs to cluster {theirs}, which is no successor of the client's \
+                 cluster {ours}: bring back that cluster's directories, or restore its backup. If \
+                 the cluster was created anew on purpose, restart the client"
             ),
             CloseReason::MembersDisagree => f.write_str(
-                "it was started with other initial members: give every node the same set of ids, then restart",
+                "it was started with other initial members: give every node the same set of ids, \
+                 then restart",
             ),
             CloseReason::Unfounded => f.write_str(
                 "neither node belongs to a cluster yet: start the initial members first",
             ),
             CloseReason::OtherStorage { on_disk } => {
-                let (its, ours) = if *on_disk { ("on a disk", "in memory") } else { ("in memory", "on a disk") };
-                write!(f, "it keeps its log {its}, and this node {ours}: start all members of a cluster alike")
+                let (its, ours) =
+                    if *on_disk { ("on a disk", "in memory") } else { ("in memory", "on a disk") };
+                write!(
+                    f,
+                    "it keeps its log {its}, and this node {ours}: start all members of a cluster \
+                     alike"
+                )
             }
             CloseReason::NameInUse { holder } => {
                 write!(f, "its name is in use by a living process (incarnation {holder})")
             }
             CloseReason::Version { theirs } => {
-                write!(f, "it speaks versions {} to {} {NO_COMMON_VERSION}: {HOW_TO_UPGRADE}", theirs.0, theirs.1)
+                write!(
+                    f,
+                    "it speaks versions {} to {} {NO_COMMON_VERSION}: {HOW_TO_UPGRADE}",
+                    theirs.0, theirs.1
+                )
             }
             CloseReason::Removed => f.write_str("it was removed from this cluster"),
             CloseReason::Superseded => f.write_str(SUPERSEDED),
@@ -219,15 +246,22 @@ impl fmt::Display for CloseReason {
             CloseReason::Malformed => f.write_str("a frame that cannot be understood"),
             CloseReason::OutOfPlace => f.write_str("a frame that has no place here"),
             CloseReason::Crowded { limit } => {
-                write!(f, "{limit} connections have not said hello yet, and no more are let in (maxStrangers)")
+                write!(
+                    f,
+                    "{limit} connections have not said hello yet, and no more are let in \
+                     (maxStrangers)"
+                )
             }
             CloseReason::CrowdedByOne { limit } => {
-                write!(f, "{limit} connections of this node are open already, and no more are let in (maxPerIdentity)")
+                write!(
+                    f,
+                    "{limit} connections of this node are open already, and no more are let in \
+                     (maxPerIdentity)"
+                )
             }
-            CloseReason::WentBack { acknowledged } => write!(
-                f,
-                "it has acknowledged the log up to {acknowledged} {PUT_BACK}"
-            ),
+            CloseReason::WentBack { acknowledged } => {
+                write!(f, "it has acknowledged the log up to {acknowledged} {PUT_BACK}")
+            }
             CloseReason::Silent => f.write_str("it was silent for too long"),
             CloseReason::NotReading => f.write_str("it does not read what is sent to it"),
             CloseReason::Starting => f.write_str("the node is only just starting"),

@@ -63,26 +63,33 @@ impl fmt::Display for Obstacle {
         match self {
             Obstacle::NobodyLeft => f.write_str("no voter would be left"),
             Obstacle::NamedTwice { node } => write!(f, "{node} is named twice"),
-            Obstacle::TooMany { limit } => write!(f, "there can be {limit} voters and as many learners"),
+            Obstacle::TooMany { limit } => {
+                write!(f, "there can be {limit} voters and as many learners")
+            }
             Obstacle::NotAMember { node } => {
                 write!(f, "{node} is no member: add it first (`add {node}=HOST:PORT`)")
             }
-            Obstacle::NotReached { leader, node, why } => write!(f, "{leader} does not reach {node}: {why}"),
+            Obstacle::NotReached { leader, node, why } => {
+                write!(f, "{leader} does not reach {node}: {why}")
+            }
             Obstacle::NotCaughtUp { leader, node } => {
                 write!(
                     f,
-                    "{node} has not caught up with {leader} in time; allow more time, or add it as a learner first"
+                    "{node} has not caught up with {leader} in time; allow more time, or add it \
+                     as a learner first"
                 )
             }
             Obstacle::NoMajority { leader } => {
                 write!(
                     f,
-                    "a majority of the new voters is not connected to {leader} with all data; start them, and try again"
+                    "a majority of the new voters is not connected to {leader} with all data; \
+                     start them, and try again"
                 )
             }
             Obstacle::Undone { leader } => write!(
                 f,
-                "{leader} lost contact with a majority of the new voters during the change, and rolled it back"
+                "{leader} lost contact with a majority of the new voters during the change, and \
+                 rolled it back"
             ),
         }
     }

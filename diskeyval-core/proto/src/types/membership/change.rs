@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 use crate::bounded::bounded;
 use crate::types::{Address, ConfigError, MAX_MEMBERS, NodeId};
 
-/// A membership change, for [`Request::ChangeMembers`](crate::Request). It succeeds without effect if the
-/// membership is already as requested, so a change with an unknown outcome can be repeated.
+/// A membership change, for [`Request::ChangeMembers`](crate::Request). It succeeds without effect
+/// if the membership is already as requested, so a change with an unknown outcome can be repeated.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum MemberChange {
-    /// Replaces the set of voters. New voters catch up first. The leader and the node that is asked may be
-    /// among those removed. Learners that are not listed stay.
+    /// Replaces the set of voters. New voters catch up first. The leader and the node that is asked
+    /// may be among those removed. Learners that are not listed stay.
     Reconfigure {
         /// All voters, in any order. A member without an address keeps the known one.
         #[serde(deserialize_with = "bounded::<MAX_MEMBERS, _, _>")]
@@ -24,7 +24,8 @@ pub enum MemberChange {
     },
     /// Adds a learner: it receives all data and does not vote. It need not run yet.
     AddLearner {
-        /// The new learner. Without an address, the members do not dial it and wait for its connection.
+        /// The new learner. Without an address, the members do not dial it and wait for its
+        /// connection.
         member: Member,
     },
     /// Makes a learner a voter, as soon as it has caught up.
@@ -37,8 +38,8 @@ pub enum MemberChange {
         /// The member.
         node: NodeId,
     },
-    /// Changes the address at which a member is dialled. An address that the member announces itself takes
-    /// precedence.
+    /// Changes the address at which a member is dialled. An address that the member announces
+    /// itself takes precedence.
     UpdateAddress {
         /// The member.
         node: NodeId,
@@ -93,7 +94,8 @@ impl fmt::Display for MemberChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             MemberChange::Reconfigure { members } => {
-                let members: Vec<String> = members.iter().map(|member| alloc::format!("{member}")).collect();
+                let members: Vec<String> =
+                    members.iter().map(|member| alloc::format!("{member}")).collect();
                 write!(f, "reconfigure {}", members.join(" "))
             }
             MemberChange::AddLearner { member } => write!(f, "add {member}"),

@@ -17,7 +17,8 @@ fn bits(number: f64) -> u32 {
 /// Returns so many hexadecimal digits, in upper case if the count is negative.
 fn tohex(_: &Lua, (number, count): (f64, Option<f64>)) -> Result<String> {
     let count = count.map_or(8, |count| bits(count).cast_signed());
-    let digits = if count < 0 { format!("{:08X}", bits(number)) } else { format!("{:08x}", bits(number)) };
+    let digits =
+        if count < 0 { format!("{:08X}", bits(number)) } else { format!("{:08x}", bits(number)) };
     Ok(digits[8 - count.unsigned_abs().min(8) as usize..].into())
 }
 
@@ -25,7 +26,8 @@ pub(super) fn library(lua: &Lua) -> Result<Table> {
     type Binary = (&'static str, fn(u32, u32) -> u32);
     type Unary = (&'static str, fn(u32) -> u32);
     let unary: [Unary; 3] = [("tobit", |x| x), ("bnot", |x| !x), ("bswap", u32::swap_bytes)];
-    let folds: [Binary; 3] = [("band", |x, y| x & y), ("bor", |x, y| x | y), ("bxor", |x, y| x ^ y)];
+    let folds: [Binary; 3] =
+        [("band", |x, y| x & y), ("bor", |x, y| x | y), ("bxor", |x, y| x ^ y)];
     let shifts: [Binary; 5] = [
         ("lshift", u32::wrapping_shl),
         ("rshift", u32::wrapping_shr),
@@ -35,7 +37,8 @@ pub(super) fn library(lua: &Lua) -> Result<Table> {
     ];
     let library = lua.create_table()?;
     for (name, apply) in unary {
-        library.set(name, lua.create_function(move |_, x: f64| Ok(apply(bits(x)).cast_signed()))?)?;
+        library
+            .set(name, lua.create_function(move |_, x: f64| Ok(apply(bits(x)).cast_signed()))?)?;
     }
     for (name, apply) in folds {
         let fold = move |lua: &Lua, (first, rest): (f64, Variadic<f64>)| {
@@ -47,7 +50,9 @@ pub(super) fn library(lua: &Lua) -> Result<Table> {
     for (name, apply) in shifts {
         library.set(
             name,
-            lua.create_function(move |_, (x, by): (f64, f64)| Ok(apply(bits(x), bits(by)).cast_signed()))?,
+            lua.create_function(move |_, (x, by): (f64, f64)| {
+                Ok(apply(bits(x), bits(by)).cast_signed())
+            })?,
         )?;
     }
     library.set("tohex", lua.create_function(tohex)?)?;

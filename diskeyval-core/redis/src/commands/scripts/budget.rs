@@ -1,4 +1,5 @@
-//! What a script may use: steps, memory and time. Functions outside of Lua charge for their work, too.
+//! What a script may use: steps, memory and time. Functions outside of Lua charge for their work,
+//! too.
 
 use core::fmt;
 use core::time::Duration;
@@ -19,7 +20,8 @@ pub(super) struct Limits {
 
 impl Limits {
     /// While other clients wait.
-    pub(super) const SHORT: Limits = Limits { steps: 50_000, bytes: 1 << 20, time: Duration::from_millis(2) };
+    pub(super) const SHORT: Limits =
+        Limits { steps: 50_000, bytes: 1 << 20, time: Duration::from_millis(2) };
     pub(super) const LONG: Limits =
         Limits { steps: 20_000_000, bytes: 64 << 20, time: Duration::from_secs(1) };
 }

@@ -1,8 +1,8 @@
-//! Integers of 64 bits for `string.format` and `tonumber`. Lua 5.1 uses a `long` of C there, which has 32
-//! bits on Windows.
+//! Integers of 64 bits for `string.format` and `tonumber`. Lua 5.1 uses a `long` of C there, which
+//! has 32 bits on Windows.
 //!
-//! Lua's option `LUA_USELONGLONG` does not cover `tonumber`, and a library cannot set it for the programs
-//! that depend on it.
+//! Lua's option `LUA_USELONGLONG` does not cover `tonumber`, and a library cannot set it for the
+//! programs that depend on it.
 #![expect(
     clippy::disallowed_types,
     reason = "the numbers of Lua are floats, and only the results of a script are replicated"
@@ -36,10 +36,12 @@ pub(super) fn widen(lua: &Lua) -> Result<()> {
     lua.load(WRAPPERS).set_name("=library").call(natives)
 }
 
-/// Returns the arguments of `string.format` with each integer as its text, and `%s` in its place in the
-/// template.
+/// Returns the arguments of `string.format` with each integer as its text, and `%s` in its place in
+/// the template.
 fn format_integers(lua: &Lua, mut arguments: Variadic<Value>) -> Result<Variadic<Value>> {
-    let Some((Value::String(template), values)) = arguments.split_first_mut() else { return Ok(arguments) };
+    let Some((Value::String(template), values)) = arguments.split_first_mut() else {
+        return Ok(arguments);
+    };
     let given = template.as_bytes().to_vec();
     charge(lua, given.len() / 16 + values.len(), 0)?;
     let (mut rest, mut changed, mut values) = (&given[..], Vec::new(), values.iter_mut());
@@ -73,18 +75,21 @@ struct Conversion<'t> {
 }
 
 impl Conversion<'_> {
-    /// Reads as many flags and digits as Lua allows, and a letter. Also returns the rest of the text.
+    /// Reads as many flags and digits as Lua allows, and a letter. Also returns the rest of the
+    /// text.
     fn read(text: &[u8]) -> Option<(Conversion<'_>, &[u8])> {
         fn number(text: &[u8]) -> (usize, &[u8]) {
             let (digits, rest) =
                 text.split_at(text.iter().take(2).take_while(|byte| byte.is_ascii_digit()).count());
             (digits.iter().fold(0, |sum, digit| sum * 10 + usize::from(digit - b'0')), rest)
         }
-        let (flags, rest) = text.split_at(text.iter().take_while(|byte| FLAGS.contains(byte)).count());
+        let (flags, rest) =
+            text.split_at(text.iter().take_while(|byte| FLAGS.contains(byte)).count());
         let (width, rest) = number(rest);
         let (precision, after) = rest.strip_prefix(b".").map(number).unzip();
         let (&letter, rest) = after.unwrap_or(rest).split_first()?;
-        (flags.len() <= FLAGS.len()).then_some((Conversion { flags, width, precision, letter }, rest))
+        (flags.len() <= FLAGS.len())
+            .then_some((Conversion { flags, width, precision, letter }, rest))
     }
 
     /// Prints the whole part of a number, as `printf` does.
@@ -111,7 +116,8 @@ impl Conversion<'_> {
             b'X' if has(b'#') && unsigned != 0 => "0X",
             _ => "",
         };
-        let padding = |fill: &str| fill.repeat(self.width.saturating_sub(prefix.len() + digits.len()));
+        let padding =
+            |fill: &str| fill.repeat(self.width.saturating_sub(prefix.len() + digits.len()));
         if has(b'-') {
             [prefix, &digits, &padding(" ")].concat()
         } else if has(b'0') && self.precision.is_none() {
@@ -127,15 +133,17 @@ fn parse(text: &[u8], base: u32) -> u64 {
     let mut text = text.iter().take_while(|byte| **byte != 0);
     // Spaces, the sign and the `x` of `0x` are no digits.
     let mut digits = text.clone().filter_map(|byte| char::from(*byte).to_digit(base.clamp(2, 36)));
-    match digits.try_fold(0_u64, |sum, digit| sum.checked_mul(base.into())?.checked_add(digit.into())) {
+    match digits
+        .try_fold(0_u64, |sum, digit| sum.checked_mul(base.into())?.checked_add(digit.into()))
+    {
         Some(number) if text.any(|byte| *byte == b'-') => number.wrapping_neg(),
         Some(number) => number,
         None => u64::MAX,
     }
 }
 
-/// The reference is Lua itself, on a system with a `long` of 64 bits. Processors differ in how they cast
-/// negative numbers.
+/// The reference is Lua itself, on a system with a `long` of 64 bits. Processors differ in how they
+/// cast negative numbers.
 #[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
 mod tests {
     use mlua::IntoLuaMulti;

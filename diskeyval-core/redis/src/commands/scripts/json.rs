@@ -29,7 +29,9 @@ fn write(meter: &mut Meter<'_>, value: Value, depth: usize, to: &mut Vec<u8>) ->
     match value {
         Value::Nil | Value::LightUserData(_) => to.extend(b"null"),
         Value::Boolean(truth) => to.extend(if truth { "true" } else { "false" }.bytes()),
-        Value::Number(number) if !number.is_finite() => return Err(cannot("number: must not be NaN or Inf")),
+        Value::Number(number) if !number.is_finite() => {
+            return Err(cannot("number: must not be NaN or Inf"));
+        }
         // Lua prints 14 digits.
         Value::Integer(number) if number.unsigned_abs().checked_ilog10() < Some(14) => {
             to.extend_from_slice(number.to_string().as_bytes());
@@ -57,16 +59,21 @@ fn write_table(meter: &mut Meter<'_>, table: &Table, depth: usize, to: &mut Vec<
         if is_written { write_field(meter, key, value, depth, to) } else { meter.spend(1) }
     })?;
     let end = match last {
-        Some(last) if last > 10 && last > 2 * count => return Err(cannot("table: excessively sparse array")),
+        Some(last) if last > 10 && last > 2 * count => {
+            return Err(cannot("table: excessively sparse array"));
+        }
         Some(last @ 1..) => {
             to.pop();
             to.push(b'[');
-            (1..=last)
-                .try_for_each(|key| write(meter, table.raw_get(key)?, depth, to).map(|()| to.push(b',')))?;
+            (1..=last).try_for_each(|key| {
+                write(meter, table.raw_get(key)?, depth, to).map(|()| to.push(b','))
+            })?;
             b']'
         }
         _ if is_written => b'}',
-        _ => table.for_each(|key, value| write_field(meter, key, value, depth, to)).map(|()| b'}')?,
+        _ => {
+            table.for_each(|key, value| write_field(meter, key, value, depth, to)).map(|()| b'}')?
+        }
     };
     to.pop_if(|last| *last == b',');
     to.push(end);
@@ -80,8 +87,10 @@ fn write_field(
     depth: usize,
     to: &mut Vec<u8>,
 ) -> Result<()> {
-    let key =
-        meter.lua.coerce_string(key)?.ok_or_else(|| cannot("table: a key must be a number or string"))?;
+    let key = meter
+        .lua
+        .coerce_string(key)?
+        .ok_or_else(|| cannot("table: a key must be a number or string"))?;
     quote(meter, &key.as_bytes(), to)?;
     to.push(b':');
     write(meter, value, depth, to).map(|()| to.push(b','))

@@ -1,7 +1,8 @@
 //! Charges for functions that work in many small steps, such as searches and `cjson`.
 //!
-//! While Lua has a limit of memory, `mlua` makes each string and each field in a protected call, which takes
-//! several times as long as the work itself. So the limit is lifted meanwhile, and checked here.
+//! While Lua has a limit of memory, `mlua` makes each string and each field in a protected call,
+//! which takes several times as long as the work itself. So the limit is lifted meanwhile, and
+//! checked here.
 
 use mlua::{Lua, LuaString, Result};
 
@@ -25,7 +26,8 @@ pub(super) struct Meter<'l> {
 
 /// Runs a function that calls no code of the script.
 pub(super) fn metered<T>(lua: &Lua, work: impl FnOnce(&mut Meter<'_>) -> Result<T>) -> Result<T> {
-    let mut meter = Meter { lua, max_memory: lua.set_memory_limit(0)?, steps: 0, charged_steps: 0, bytes: 0 };
+    let mut meter =
+        Meter { lua, max_memory: lua.set_memory_limit(0)?, steps: 0, charged_steps: 0, bytes: 0 };
     let result = work(&mut meter);
     lua.set_memory_limit(meter.max_memory)?;
     meter.check_room(0).and(result)
@@ -50,7 +52,8 @@ impl Meter<'_> {
         self.spend(steps)
     }
 
-    /// Counts the steps of copying `added` bytes to a string that then has `len`, and that Lua will get.
+    /// Counts the steps of copying `added` bytes to a string that then has `len`, and that Lua will
+    /// get.
     #[inline]
     pub(super) fn grow_string(&mut self, added: usize, len: usize) -> Result<()> {
         self.steps += 1 + added / BYTES_PER_STEP;
@@ -65,7 +68,8 @@ impl Meter<'_> {
     /// Charges what was spent, and checks that Lua has room for so many more bytes.
     #[cold]
     pub(super) fn check_room(&mut self, bytes: usize) -> Result<()> {
-        let is_full = self.max_memory > 0 && self.lua.used_memory().saturating_add(bytes) > self.max_memory;
+        let is_full =
+            self.max_memory > 0 && self.lua.used_memory().saturating_add(bytes) > self.max_memory;
         let steps = self.steps - core::mem::replace(&mut self.charged_steps, self.steps);
         charge(self.lua, steps, if is_full { usize::MAX } else { core::mem::take(&mut self.bytes) })
     }
@@ -88,14 +92,21 @@ mod tests {
             for count in [fitting, 5 * fitting] {
                 let lua = Lua::new();
                 lua.globals().set("decode", lua.create_function(json::decode).unwrap()).unwrap();
-                lua.globals().set("replace", lua.create_function(searches::replace).unwrap()).unwrap();
-                let script = lua.load(alloc::format!("local n = {count} {call}")).into_function().unwrap();
+                lua.globals()
+                    .set("replace", lua.create_function(searches::replace).unwrap())
+                    .unwrap();
+                let script =
+                    lua.load(alloc::format!("local n = {count} {call}")).into_function().unwrap();
                 let limit = lua.used_memory() + ROOM;
                 lua.set_app_data(Budget::new(Limits::LONG, None));
                 lua.set_memory_limit(limit).unwrap();
                 assert_eq!(script.call::<()>(()).is_ok(), count == fitting, "{call}, {count}");
                 let exceeded = lua.remove_app_data::<Budget>().unwrap().exceeded;
-                assert_eq!(matches!(exceeded, Some(Exceeded::Memory(_))), count > fitting, "{call}, {count}");
+                assert_eq!(
+                    matches!(exceeded, Some(Exceeded::Memory(_))),
+                    count > fitting,
+                    "{call}, {count}"
+                );
                 assert!(lua.used_memory() < limit + ROOM / 10, "{call}, {count}");
                 assert_eq!(lua.set_memory_limit(0).unwrap(), limit);
             }

@@ -1,5 +1,5 @@
-//! The patterns of Lua 5.1. Lua's own search cannot be interrupted, and a few bytes of pattern keep it busy
-//! for years. This one charges for each step.
+//! The patterns of Lua 5.1. Lua's own search cannot be interrupted, and a few bytes of pattern keep
+//! it busy for years. This one charges for each step.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -13,7 +13,8 @@ const MOST_CAPTURES: usize = 32;
 /// The longest pattern in bytes.
 const LONGEST: usize = 16 << 10;
 
-/// So many bytes are tested against a class before that is charged. A class can be as long as a pattern.
+/// So many bytes are tested against a class before that is charged. A class can be as long as a
+/// pattern.
 const CHARGED_TOGETHER: usize = 32;
 
 /// How a pattern is read.
@@ -142,7 +143,8 @@ impl<'s, 'l> Search<'s, 'l> {
         let anchored = pattern.strip_prefix(b"^").filter(|_| syntax == Syntax::Anchors);
         let starts = from..anchored.map_or(text.len(), |_| from) + 1;
         let (items, ends, captures) = (Vec::new(), Vec::new(), Vec::new());
-        let mut search = Search { meter, found: 0..0, text, starts, items, ends, captures, marks: [0; _] };
+        let mut search =
+            Search { meter, found: 0..0, text, starts, items, ends, captures, marks: [0; _] };
         match syntax {
             Syntax::Plain => search.items.push(Item::Plain(pattern)),
             _ if pattern.len() > LONGEST => return Err(malformed("too long")),
@@ -151,7 +153,8 @@ impl<'s, 'l> Search<'s, 'l> {
         Ok(search)
     }
 
-    /// Finds the next match. Returns `false` if there is none, or if the meter has passed `max_steps`.
+    /// Finds the next match. Returns `false` if there is none, or if the meter has passed
+    /// `max_steps`.
     pub(super) fn advance(&mut self, max_steps: usize) -> Result<bool> {
         let first_class = match self.items.iter().find(|item| !matches!(item, Item::Mark(_))) {
             Some(&Item::Bytes { class, least: 1.., .. }) => Some(class),
@@ -204,14 +207,18 @@ impl<'s, 'l> Search<'s, 'l> {
                     self.captures.push(rest.starts_with(b")"));
                     (Item::Mark(2 * self.captures.len() - 2), 1)
                 }
-                [b')', ..] => (Item::Mark(2 * open.pop().ok_or_else(|| malformed("missing '('"))? + 1), 1),
+                [b')', ..] => {
+                    (Item::Mark(2 * open.pop().ok_or_else(|| malformed("missing '('"))? + 1), 1)
+                }
                 b"$" => (Item::End, 1),
                 [b'%', b'b', opens, closes, ..] => (Item::Balanced(*opens, *closes), 4),
                 [b'%', b'f', b'[', ..] => {
                     pattern = &pattern[2..];
                     (Item::Frontier(take_class(&mut pattern)?), 0)
                 }
-                [b'%', b'b' | b'f', ..] => return Err(malformed("missing arguments of '%b' or '%f'")),
+                [b'%', b'b' | b'f', ..] => {
+                    return Err(malformed("missing arguments of '%b' or '%f'"));
+                }
                 [b'%', digit @ b'0'..=b'9', ..] => {
                     let capture = usize::from(digit.wrapping_sub(b'1'));
                     if capture >= self.captures.len() || open.contains(&capture) {
@@ -259,8 +266,8 @@ impl<'s, 'l> Search<'s, 'l> {
         &self.text[self.marks[2 * number]..self.marks[2 * number + 1]]
     }
 
-    /// Returns where an item that starts here ends: for the first time, or after the end `tried` has led
-    /// nowhere.
+    /// Returns where an item that starts here ends: for the first time, or after the end `tried`
+    /// has led nowhere.
     fn end_of(&mut self, item: usize, at: usize, tried: Option<usize>) -> Result<Option<usize>> {
         let rest = &self.text[at..];
         Ok(match (&self.items[item], tried) {
@@ -287,7 +294,11 @@ impl<'s, 'l> Search<'s, 'l> {
                 let Some(inner) = rest.strip_prefix(&[opens]) else { return Ok(None) };
                 let mut depth = 1_usize;
                 let len = inner.iter().position(|byte| {
-                    depth = if *byte == closes { depth - 1 } else { depth + usize::from(*byte == opens) };
+                    depth = if *byte == closes {
+                        depth - 1
+                    } else {
+                        depth + usize::from(*byte == opens)
+                    };
                     depth == 0
                 });
                 self.meter.spend(len.unwrap_or(inner.len()))?;
@@ -295,8 +306,8 @@ impl<'s, 'l> Search<'s, 'l> {
             }
             (&Item::Frontier(set), None) => {
                 self.meter.spend(set.len() / 4)?;
-                let [before, after] =
-                    [self.text[..at].last(), rest.first()].map(|byte| fits(set, *byte.unwrap_or(&0)));
+                let [before, after] = [self.text[..at].last(), rest.first()]
+                    .map(|byte| fits(set, *byte.unwrap_or(&0)));
                 (after && !before).then_some(at)
             }
             (Item::End, None) => rest.is_empty().then_some(at),

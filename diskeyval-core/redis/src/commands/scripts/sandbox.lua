@@ -1,6 +1,7 @@
 -- What a script sees. Returns its globals, and the function that runs it.
 --
--- Lua counts no steps inside its own library. So each function that could take long with little memory is replaced or guarded.
+-- Lua counts no steps inside its own library. So each function that could take long with little
+-- memory is replaced or guarded.
 
 local native = ...
 local charge, caught, find, next_matches, replace = native.charge, native.caught, native.find, native.next_matches, native.replace
@@ -32,7 +33,8 @@ string.find, string.match, string.dump, string.gfind = find, native.match, nil, 
 
 local function gathered(from, width, ...) return from, width, { ... } end
 
--- Returns a function that returns the next match: its first and last position and its captures, without the first `skipped` of these.
+-- Returns a function that returns the next match: its first and last position and its captures,
+-- without the first `skipped` of these.
 local function matches(text, pattern, may_anchor, skipped)
   local from, width, found, at = 0, 0, {}, 1
   return function()

@@ -1,5 +1,5 @@
-//! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the next one.
-//! `sandbox.lua` has what they see.
+//! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the
+//! next one. `sandbox.lua` has what they see.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -9,7 +9,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use mlua::chunk::ChunkMode;
 use mlua::{
-    Error, Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, Variadic, VmState,
+    Error, Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, Variadic,
+    VmState,
 };
 
 use super::budget::{Budget, Exceeded, charge};
@@ -19,7 +20,8 @@ use crate::REDIS_VERSION;
 use crate::log::log;
 use crate::protocol::{Failure, Outcome, Reply, Version};
 
-/// After so many instructions, the budget is checked. A single one can copy all the memory that a script has.
+/// After so many instructions, the budget is checked. A single one can copy all the memory that a
+/// script has.
 const CHECK_EVERY: u16 = 100;
 
 /// What a line in the log costs.
@@ -55,7 +57,9 @@ pub(super) trait Commands {
 fn describe(lua: &Lua, error: &Error) -> String {
     match error {
         Error::CallbackError { cause, .. } => describe(lua, cause),
-        Error::MemoryError(_) => charge(lua, 0, usize::MAX).err().iter().map(Error::to_string).collect(),
+        Error::MemoryError(_) => {
+            charge(lua, 0, usize::MAX).err().iter().map(Error::to_string).collect()
+        }
         Error::RuntimeError(text) | Error::SyntaxError { message: text, .. } => {
             text.lines().take(1).collect()
         }
@@ -106,14 +110,17 @@ fn natives(lua: &Lua) -> mlua::Result<Table> {
 
 impl Sandbox {
     pub(super) fn new() -> mlua::Result<Sandbox> {
-        let lua = Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())?;
+        let lua =
+            Lua::new_with(StdLib::TABLE | StdLib::STRING | StdLib::MATH, LuaOptions::default())?;
         if size_of::<core::ffi::c_long>() < size_of::<i64>() {
             integers::widen(&lua)?;
         }
         let (globals, run) =
             lua.load(include_str!("sandbox.lua")).set_name("=library").call(natives(&lua)?)?;
         let often = HookTriggers::new().every_nth_instruction(CHECK_EVERY.into());
-        lua.set_global_hook(often, |lua, _| charge(lua, CHECK_EVERY.into(), 0).map(|()| VmState::Continue))?;
+        lua.set_global_hook(often, |lua, _| {
+            charge(lua, CHECK_EVERY.into(), 0).map(|()| VmState::Continue)
+        })?;
         Ok(Sandbox { lua, globals, run, compiled: BTreeMap::new() })
     }
 
@@ -126,7 +133,11 @@ impl Sandbox {
             return Ok(function.clone());
         }
         // The space keeps Lua from taking it for bytecode, which it does not verify.
-        let chunk = self.lua.load([b" ", source].concat()).set_name("@user_script").set_mode(ChunkMode::Text);
+        let chunk = self
+            .lua
+            .load([b" ", source].concat())
+            .set_name("@user_script")
+            .set_mode(ChunkMode::Text);
         // The parser of Lua 5.1 holds strings that the collector does not know of.
         self.lua.gc_stop();
         let compiled = chunk.set_environment(self.globals.clone()).into_function();
@@ -155,17 +166,26 @@ impl Sandbox {
             let words: Option<Vec<Bytes>> =
                 words.iter().map(|word| values::word(lua, word)).collect::<mlua::Result<_>>()?;
             let outcome = match (words, protocol) {
-                (None, _) => Err("ERR Lua redis lib command arguments must be strings or integers".into()),
+                (None, _) => {
+                    Err("ERR Lua redis lib command arguments must be strings or integers".into())
+                }
                 (Some(words), None) => commands.is_allowed(&words),
                 (Some(words), Some(_)) => commands.call(&words),
             };
-            values::to_lua(lua, outcome.unwrap_or_else(Reply::Error), version(protocol.unwrap_or(2)))
+            values::to_lua(
+                lua,
+                outcome.unwrap_or_else(Reply::Error),
+                version(protocol.unwrap_or(2)),
+            )
         };
-        let list = |words: &[Bytes]| values::list(lua, words.iter().cloned().map(Reply::Bulk), Version::Two);
+        let list = |words: &[Bytes]| {
+            values::list(lua, words.iter().cloned().map(Reply::Bulk), Version::Two)
+        };
         let end = lua.scope(|scope| {
             let command = scope.create_function_mut(command)?;
             lua.set_memory_limit(lua.used_memory() + max_bytes)?;
-            let ended = list(keys).and_then(|keys| self.run.call((script, command, keys, list(arguments)?)));
+            let ended = list(keys)
+                .and_then(|keys| self.run.call((script, command, keys, list(arguments)?)));
             lua.set_memory_limit(0)?;
             match ended? {
                 (Some(protocol), value) => {
@@ -175,7 +195,9 @@ impl Sandbox {
                 (None, _) => Err(Error::runtime("the script has failed")),
             }
         });
-        let end = end.unwrap_or_else(|error| ScriptOutcome::Failed(format!("ERR {}", describe(lua, &error))));
+        let end = end.unwrap_or_else(|error| {
+            ScriptOutcome::Failed(format!("ERR {}", describe(lua, &error)))
+        });
         lua.remove_app_data::<Budget>()
             .and_then(|budget| budget.exceeded)
             .map_or(end, ScriptOutcome::Exceeded)

@@ -48,7 +48,10 @@ pub(super) fn find(
 }
 
 /// Carries out `string.match`.
-pub(super) fn capture(lua: &Lua, arguments: (LuaString, LuaString, Option<isize>)) -> Result<MultiValue> {
+pub(super) fn capture(
+    lua: &Lua,
+    arguments: (LuaString, LuaString, Option<isize>),
+) -> Result<MultiValue> {
     first_match(lua, arguments, Syntax::Anchors, |search, values| {
         push_captures(search, search.captures().max(1), values)
     })
@@ -73,10 +76,11 @@ fn first_match(
     })
 }
 
-/// Returns the next match, and those that a few more steps find: a call from Lua costs more than a short match.
+/// Returns the next match, and those that a few more steps find: a call from Lua costs more than a
+/// short match.
 ///
-/// The values are the offset to go on from, if any, and the number of values of each match. Those are its first and its last
-/// position, and what `string.match` returns.
+/// The values are the offset to go on from, if any, and the number of values of each match. Those
+/// are its first and its last position, and what `string.match` returns.
 pub(super) fn next_matches(
     lua: &Lua,
     (text, pattern, from, may_anchor): (LuaString, LuaString, usize, bool),
@@ -97,12 +101,14 @@ pub(super) fn next_matches(
     })
 }
 
-/// Carries out `string.gsub` with a template, in which `%0` to `%9` stand for the match and its captures.
+/// Carries out `string.gsub` with a template, in which `%0` to `%9` stand for the match and its
+/// captures.
 pub(super) fn replace(
     lua: &Lua,
     (text, pattern, template, most): (LuaString, LuaString, LuaString, usize),
 ) -> Result<(LuaString, usize)> {
-    let (text, pattern, template) = (&text.as_bytes()[..], &pattern.as_bytes()[..], &template.as_bytes()[..]);
+    let (text, pattern, template) =
+        (&text.as_bytes()[..], &pattern.as_bytes()[..], &template.as_bytes()[..]);
     metered(lua, |meter| {
         let mut search = Search::new(meter, text, 0, pattern, Syntax::Anchors)?;
         let (mut replaced, mut copied, mut count) = (Vec::new(), 0, 0);
@@ -124,7 +130,12 @@ fn append(search: &mut Search<'_, '_>, part: &[u8], to: &mut Vec<u8>) -> Result<
 }
 
 /// Appends a template for the present match.
-fn expand(search: &mut Search<'_, '_>, text: &[u8], mut template: &[u8], to: &mut Vec<u8>) -> Result<()> {
+fn expand(
+    search: &mut Search<'_, '_>,
+    text: &[u8],
+    mut template: &[u8],
+    to: &mut Vec<u8>,
+) -> Result<()> {
     while let Some(at) = template.iter().position(|byte| *byte == b'%') {
         append(search, &template[..at], to)?;
         // After a last `%`, Lua reads the zero that ends the string.
@@ -167,8 +178,8 @@ mod tests {
     }
 
     const PARTS: &[&str] = &[
-        "a", "b", "1", ".", "%a", "%D", "%s", "%(", "[ab]", "[^a-b]", "[]%d-]", "*", "+", "-", "?", "^", "$",
-        "()", "(a*)", "(.-)", "((.)b?)", "(.)%1", "%b()", "%f[%w]",
+        "a", "b", "1", ".", "%a", "%D", "%s", "%(", "[ab]", "[^a-b]", "[]%d-]", "*", "+", "-", "?",
+        "^", "$", "()", "(a*)", "(.-)", "((.)b?)", "(.)%1", "%b()", "%f[%w]",
     ];
 
     const SCRIPT: &str = "local text, pattern, from, all = ARGV[1], ARGV[2], ARGV[3], {}
@@ -182,8 +193,9 @@ mod tests {
         let lua = Lua::new();
         lua.globals().set("ARGV", words.clone()).expect("memory");
         let theirs: Function = lua.load(SCRIPT).into_function().expect("it compiles");
-        let expected = values::reply(&lua, &theirs.call(()).expect("a valid pattern"), Version::Two, 0)
-            .expect("a reply");
+        let expected =
+            values::reply(&lua, &theirs.call(()).expect("a valid pattern"), Version::Two, 0)
+                .expect("a reply");
         let mut sandbox = Sandbox::new().expect("it starts");
         let ours = sandbox.compile("", SCRIPT.as_bytes()).expect("it compiles");
         match sandbox.run(
@@ -201,7 +213,8 @@ mod tests {
     #[test]
     fn a_search_goes_on_where_its_last_portion_has_ended() {
         let text =
-            ["ab 1 (b) ".repeat(200), " ".repeat(3 * PORTION), "b".repeat(3 * PORTION), "a".into()].concat();
+            ["ab 1 (b) ".repeat(200), " ".repeat(3 * PORTION), "b".repeat(3 * PORTION), "a".into()]
+                .concat();
         for pattern in ["", "a", "^a", "%a+", "b*", "()(%d?) ", "%b()", "a$"] {
             compare_with_lua(text.clone(), pattern.into(), 1900);
         }

@@ -5,8 +5,8 @@ use alloc::string::String;
 
 use crate::protocol::Failure;
 
-/// These flags allow what a script may do anyway, or what the cluster refuses with `OOM` or `TRYAGAIN`
-/// whatever a script says.
+/// These flags allow what a script may do anyway, or what the cluster refuses with `OOM` or
+/// `TRYAGAIN` whatever a script says.
 const OTHER_FLAGS: [&str; 4] = ["allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
 pub(super) struct Source<'s> {
@@ -21,8 +21,9 @@ impl Source<'_> {
         if !text.starts_with(b"#!") {
             return Ok(Source { body: text, may_write: None });
         }
-        let (line, body) =
-            text.split_at(text.iter().position(|byte| *byte == b'\n').ok_or("ERR Invalid script shebang")?);
+        let (line, body) = text.split_at(
+            text.iter().position(|byte| *byte == b'\n').ok_or("ERR Invalid script shebang")?,
+        );
         let line = String::from_utf8_lossy(line);
         let mut words = line.split_whitespace();
         if let Some(engine) = words.next().filter(|engine| *engine != "#!lua") {
@@ -37,7 +38,11 @@ impl Source<'_> {
                 match flag {
                     "no-writes" => may_write = false,
                     _ if OTHER_FLAGS.contains(&flag) => {}
-                    _ => return Err(format!("ERR Unexpected flag in script shebang: {flag:.128}").into()),
+                    _ => {
+                        return Err(
+                            format!("ERR Unexpected flag in script shebang: {flag:.128}").into()
+                        );
+                    }
                 }
             }
         }

@@ -27,13 +27,21 @@ pub(super) fn word(lua: &Lua, value: &Value) -> Result<Option<Bytes>> {
     charge(lua, 10, VALUE + word.len()).map(|()| Some(word))
 }
 
-pub(super) fn list(lua: &Lua, items: impl IntoIterator<Item = Reply>, version: Version) -> Result<Value> {
+pub(super) fn list(
+    lua: &Lua,
+    items: impl IntoIterator<Item = Reply>,
+    version: Version,
+) -> Result<Value> {
     let places = (1..).map(Reply::Integer);
     table(lua, places.zip(items).map(|(place, item)| (place, Some(item))), version)
 }
 
 /// Returns a table of keys with their values. A key without a value gets `true`.
-fn table(lua: &Lua, pairs: impl Iterator<Item = (Reply, Option<Reply>)>, version: Version) -> Result<Value> {
+fn table(
+    lua: &Lua,
+    pairs: impl Iterator<Item = (Reply, Option<Reply>)>,
+    version: Version,
+) -> Result<Value> {
     let table = lua.create_table()?;
     for (key, value) in pairs {
         charge(lua, 1, 0)?;
@@ -57,23 +65,28 @@ pub(super) fn to_lua(lua: &Lua, reply: Reply, version: Version) -> Result<Value>
         (Reply::Bulk(text), _) => lua.create_string(text).map(Value::String),
         (Reply::Typed(_), _) => Err(Error::runtime("only scripts return such a reply")),
         (Reply::Text(text), Version::Two) => lua.pack(text),
-        (Reply::Text(text), Version::Three) => {
-            tagged(lua, "verbatim_string", lua.create_table_from([("format", "txt"), ("string", &text)])?)
-        }
+        (Reply::Text(text), Version::Three) => tagged(
+            lua,
+            "verbatim_string",
+            lua.create_table_from([("format", "txt"), ("string", &text)])?,
+        ),
         (Reply::Null | Reply::NullArray, Version::Two) => Ok(Value::Boolean(false)),
         (Reply::Null | Reply::NullArray, Version::Three) => Ok(Value::Nil),
         (Reply::Set(items), Version::Three) => {
             tagged(lua, "set", table(lua, items.into_iter().map(|item| (item, None)), version)?)
         }
-        (Reply::Array(items) | Reply::Set(items) | Reply::Push(items) | Reply::Several(items), _) => {
-            list(lua, items, version)
-        }
+        (
+            Reply::Array(items) | Reply::Set(items) | Reply::Push(items) | Reply::Several(items),
+            _,
+        ) => list(lua, items, version),
         (Reply::Map(pairs), Version::Two) => {
             list(lua, pairs.into_iter().flat_map(<[Reply; 2]>::from), version)
         }
-        (Reply::Map(pairs), Version::Three) => {
-            tagged(lua, "map", table(lua, pairs.into_iter().map(|(key, value)| (key, Some(value))), version)?)
-        }
+        (Reply::Map(pairs), Version::Three) => tagged(
+            lua,
+            "map",
+            table(lua, pairs.into_iter().map(|(key, value)| (key, Some(value))), version)?,
+        ),
     }
 }
 
@@ -89,13 +102,15 @@ pub(super) fn reply(lua: &Lua, value: &Value, version: Version, depth: usize) ->
         Value::Table(_) if depth == MAX_DEPTH => {
             return Err(Error::runtime("the reply is nested too deeply"));
         }
-        Value::Table(table) => table_reply(lua, table, &|value| reply(lua, &value, version, depth + 1))?,
+        Value::Table(table) => {
+            table_reply(lua, table, &|value| reply(lua, &value, version, depth + 1))?
+        }
         other => Reply::optional(word(lua, other)?),
     })
 }
 
-/// Returns the reply that a field of a table names, or else an array. `inner` converts the values in the
-/// table.
+/// Returns the reply that a field of a table names, or else an array. `inner` converts the values
+/// in the table.
 fn table_reply(lua: &Lua, table: &Table, inner: &dyn Fn(Value) -> Result<Reply>) -> Result<Reply> {
     let text = |table: &Table, field: &str| match table.raw_get(field)? {
         text @ Value::String(_) => word(lua, &text),
@@ -120,12 +135,17 @@ fn table_reply(lua: &Lua, table: &Table, inner: &dyn Fn(Value) -> Result<Reply>)
         return Ok(Reply::Typed(Typed::Verbatim(format, text)));
     }
     if let Value::Table(map) = table.raw_get("map")? {
-        let pair =
-            |pair: Result<(Value, Value)>| pair.and_then(|(key, value)| Ok((inner(key)?, inner(value)?)));
+        let pair = |pair: Result<(Value, Value)>| {
+            pair.and_then(|(key, value)| Ok((inner(key)?, inner(value)?)))
+        };
         return map.pairs().map(pair).collect::<Result<_>>().map(Reply::Map);
     }
     if let Value::Table(set) = table.raw_get("set")? {
-        return set.pairs::<Value, Value>().map(|pair| inner(pair?.0)).collect::<Result<_>>().map(Reply::Set);
+        return set
+            .pairs::<Value, Value>()
+            .map(|pair| inner(pair?.0))
+            .collect::<Result<_>>()
+            .map(Reply::Set);
     }
     table.sequence_values().map(|item| inner(item?)).collect::<Result<Vec<_>>>().map(Reply::Array)
 }

@@ -1,4 +1,5 @@
-//! `import --between`: sets only the keys whose last write lies in a range of revisions, such as that of a bad deploy.
+//! `import --between`: sets only the keys whose last write lies in a range of revisions, such as
+//! that of a bad deploy.
 //!
 //! It needs no history, since each key has the revision of its last write.
 
@@ -14,7 +15,8 @@ use crate::exit::Failure;
 use crate::log;
 use crate::table::count;
 
-/// A page has so many pairs for each key that the page before has settled. So the keys between those of the file cost a bounded share.
+/// A page has so many pairs for each key that the page before has settled. So the keys between
+/// those of the file cost a bounded share.
 const PAIRS_PER_KEY: usize = 8;
 
 pub(in crate::commands) struct Between {
@@ -53,7 +55,8 @@ impl Reason {
     fn summary(self, keys: u64) -> String {
         match self {
             Reason::Absent => format!(
-                "{} absent, since --between creates no key: to bring deleted keys back, import their lines without it",
+                "{} absent, since --between creates no key: to bring deleted keys back, import \
+                 their lines without it",
                 count(keys, "key of the file stays", "keys of the file stay")
             ),
             Reason::WrittenBefore | Reason::WrittenAfter => {
@@ -98,7 +101,11 @@ struct Plan<'p> {
 }
 
 impl Between {
-    pub(in crate::commands) fn new(after: u64, until: u64, is_dry_run: bool) -> Result<Between, Failure> {
+    pub(in crate::commands) fn new(
+        after: u64,
+        until: u64,
+        is_dry_run: bool,
+    ) -> Result<Between, Failure> {
         match after < until {
             true => Ok(Between {
                 after,
@@ -115,7 +122,8 @@ impl Between {
         }
     }
 
-    /// Sets those of the pairs that are due in one write. Returns its revision and their number, or the answer that has failed.
+    /// Sets those of the pairs that are due in one write. Returns its revision and their number, or
+    /// the answer that has failed.
     pub(super) fn write(
         &mut self,
         target: &mut dyn Target,
@@ -129,14 +137,18 @@ impl Between {
             };
             if self.is_dry_run || due.is_empty() {
                 self.listed += due.len();
-                let line =
-                    |(pair, revision): &(&Pair, u64)| format!("{revision} {}\n", text::escape(&pair.key));
+                let line = |(pair, revision): &(&Pair, u64)| {
+                    format!("{revision} {}\n", text::escape(&pair.key))
+                };
                 print_part(due.iter().map(line).collect::<String>().as_bytes())?;
                 self.pass_over(&passed_over);
                 return Ok(Ok((revision, 0)));
             }
             let operations = due.iter().flat_map(|(pair, revision)| {
-                [Operation::Check { check: text::name(&pair.key), revision: *revision }, Operation::set(pair)]
+                [
+                    Operation::Check { check: text::name(&pair.key), revision: *revision },
+                    Operation::set(pair),
+                ]
             });
             match send_batch(target, operations)? {
                 Ok(done) if !done.applied => {}
@@ -149,7 +161,8 @@ impl Between {
         }
     }
 
-    /// Counts the keys that a plan has left alone. A plan that fails is made again, so only one that was carried out counts.
+    /// Counts the keys that a plan has left alone. A plan that fails is made again, so only one
+    /// that was carried out counts.
     fn pass_over(&mut self, pairs: &[(&Pair, Reason)]) {
         for (pair, reason) in pairs {
             *self.passed_over.entry(*reason).or_default() += 1;
@@ -184,7 +197,10 @@ impl Between {
             // A range lacks its end, and a key after the last one may be too long.
             let call = match first == last {
                 true => Call::of(&named("scan"), &[first, b"1"]),
-                false => Call::of(&named("range"), &[first, last, self.page_limit.to_string().as_bytes()]),
+                false => Call::of(
+                    &named("range"),
+                    &[first, last, self.page_limit.to_string().as_bytes()],
+                ),
             };
             let page: Page = match ask(target, &call?)? {
                 Ok(page) => page,
@@ -218,8 +234,9 @@ impl Between {
                 }
             }
             // The keys that the page has passed are absent.
-            let is_ahead =
-                |key: &[u8]| key > first && if page.more { key > &read_to[..] } else { key == last };
+            let is_ahead = |key: &[u8]| {
+                key > first && if page.more { key > &read_to[..] } else { key == last }
+            };
             while let Some(absent) = unread.first_entry().filter(|next| !is_ahead(next.key())) {
                 plan.passed_over.push((absent.remove(), Reason::Absent));
             }

@@ -1,6 +1,7 @@
 //! Bounds the time and the memory that a parser spends on one line or entry of JSON.
 //!
-//! Long strings are cut short before the parser collects them. What is left of such a value is still too large in every encoding.
+//! Long strings are cut short before the parser collects them. What is left of such a value is
+//! still too large in every encoding.
 
 use std::cell::Cell;
 use std::io::{self, BufReader, ErrorKind, Read};
@@ -8,20 +9,27 @@ use std::io::{self, BufReader, ErrorKind, Read};
 use super::MIB;
 use crate::commands::files::LARGEST_VALUE;
 
-/// The most bytes of a line or an entry. That is enough for the largest value, with each byte escaped.
+/// The most bytes of a line or an entry. That is enough for the largest value, with each byte
+/// escaped.
 pub(super) const LONGEST: usize = 100 * MIB;
 
 /// The most lists and objects within each other.
 const DEEPEST: usize = 128;
 
-/// Returns JSON with these bounds. `length` counts its bytes, and the caller resets that after each entry.
+/// Returns JSON with these bounds. `length` counts its bytes, and the caller resets that after each
+/// entry.
 pub(super) fn json(input: impl Read, length: &Cell<usize>) -> impl Read {
-    BufReader::new(Bounded::new(input, usize::try_from(LARGEST_VALUE).unwrap_or(usize::MAX), length))
+    BufReader::new(Bounded::new(
+        input,
+        usize::try_from(LARGEST_VALUE).unwrap_or(usize::MAX),
+        length,
+    ))
 }
 
 /// Returns the error for a line or an entry above [`LONGEST`].
 pub(super) fn too_long() -> io::Error {
-    let why = format!("a line or entry is longer than {} MiB: remove it from the file", LONGEST / MIB);
+    let why =
+        format!("a line or entry is longer than {} MiB: remove it from the file", LONGEST / MIB);
     io::Error::new(ErrorKind::InvalidData, why)
 }
 
@@ -53,7 +61,8 @@ impl<R> Bounded<'_, R> {
         Bounded { input, longest, length: None, escape: Escape::None, depth: 0, entry_length }
     }
 
-    /// Counts the bytes at the start of `bytes` that are plain ASCII within a string. Returns their number, and how many are kept.
+    /// Counts the bytes at the start of `bytes` that are plain ASCII within a string. Returns their
+    /// number, and how many are kept.
     fn pass_plain(&mut self, bytes: &[u8]) -> (usize, usize) {
         let (Some(length), Escape::None) = (&mut self.length, self.escape) else { return (0, 0) };
         let plain = bytes.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | 0x80..)).count();
@@ -108,8 +117,9 @@ impl<R: Read> Read for Bounded<'_, R> {
                 buffer[kept] = byte;
                 (place, kept) = (place + 1, kept + usize::from(self.keeps(byte)));
                 if self.depth > DEEPEST {
-                    let why =
-                        format!("it is nested more than {DEEPEST} levels deep: give a document as a string");
+                    let why = format!(
+                        "it is nested more than {DEEPEST} levels deep: give a document as a string"
+                    );
                     return Err(io::Error::new(ErrorKind::InvalidData, why));
                 }
             }
@@ -126,8 +136,9 @@ mod tests {
 
     #[test]
     fn only_long_strings_are_cut_and_never_within_a_character() {
-        let shortened =
-            |text: &str| io::read_to_string(Bounded::new(text.as_bytes(), 1, &Cell::new(0))).expect("text");
+        let shortened = |text: &str| {
+            io::read_to_string(Bounded::new(text.as_bytes(), 1, &Cell::new(0))).expect("text")
+        };
         let short = r#"["1234",123456,"\"\u0000\\\n","\\xff\\xff"]"#;
         assert_eq!(shortened(short), short);
         assert_eq!(shortened("[\"12\u{e4}\u{e4}\\\"\\\\\",\"1\"]"), "[\"12\u{e4}\",\"1\"]");
@@ -136,9 +147,13 @@ mod tests {
 
     #[test]
     fn each_limit_is_exact() {
-        let read = |text: &str, before: usize| io::read_to_string(json(text.as_bytes(), &Cell::new(before)));
+        let read = |text: &str, before: usize| {
+            io::read_to_string(json(text.as_bytes(), &Cell::new(before)))
+        };
         assert!(read("[1]", LONGEST - 3).is_ok() && read("[1]", LONGEST - 2).is_err());
-        assert!(read(&"[".repeat(DEEPEST), 0).is_ok() && read(&"[".repeat(DEEPEST + 1), 0).is_err());
+        assert!(
+            read(&"[".repeat(DEEPEST), 0).is_ok() && read(&"[".repeat(DEEPEST + 1), 0).is_err()
+        );
         assert!(read(&r#"{"[\"{":[]}"#.repeat(1000), 0).is_ok());
     }
 }

@@ -1,4 +1,5 @@
-//! Reads what `etcdctl get -w json` and `consul kv export` write. Each is one JSON document, of which one key at a time is in memory.
+//! Reads what `etcdctl get -w json` and `consul kv export` write. Each is one JSON document, of
+//! which one key at a time is in memory.
 
 use std::cell::Cell;
 use std::fmt;
@@ -10,7 +11,8 @@ use base64::prelude::BASE64_STANDARD;
 use diskeyval_host::command::Shallow;
 use serde::Deserialize;
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess,
+    Visitor,
 };
 
 use super::{Item, Pair, Sink, bounded};
@@ -38,7 +40,8 @@ impl Entry for OfEtcd {
     const PROGRAM: &str = "etcdctl get -w json";
 
     fn into_items(self) -> Option<Vec<Item>> {
-        let (key, value) = (BASE64_STANDARD.decode(self.key).ok()?, BASE64_STANDARD.decode(self.value).ok()?);
+        let (key, value) =
+            (BASE64_STANDARD.decode(self.key).ok()?, BASE64_STANDARD.decode(self.value).ok()?);
         Some(vec![match self.lease.filter(|Shallow(lease)| *lease != 0) {
             Some(_) => Item::Spared(key, "it has a lease"),
             None => Item::Pair(Pair { key, value, seconds: None }),
@@ -65,7 +68,8 @@ impl Entry for OfConsul {
         if CONSUL_LOCKS.contains(&flags) {
             return Some(vec![Item::Spared(key.into(), "it is a lock")]);
         }
-        let loss = (flags != 0).then(|| Item::Loss(format!("{key:.200} loses its flags ({flags})")));
+        let loss =
+            (flags != 0).then(|| Item::Loss(format!("{key:.200} loses its flags ({flags})")));
         let pair = Pair {
             key: key.into(),
             value: BASE64_STANDARD.decode(value.unwrap_or_default()).ok()?,
@@ -110,7 +114,9 @@ impl<'de, E: Entry> Visitor<'de> for &mut Entries<'_, E> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut entries: A) -> Result<(), A::Error> {
         while let Some(entry) = entries.next_element::<E>()? {
             self.length.set(0);
-            let items = entry.into_items().ok_or_else(|| A::Error::custom("a key or value is no base64"))?;
+            let items = entry
+                .into_items()
+                .ok_or_else(|| A::Error::custom("a key or value is no base64"))?;
             items.into_iter().try_for_each(|item| self.pass(item))?;
         }
         Ok(())
@@ -143,22 +149,25 @@ fn read<E: Entry>(input: impl Read, name: &str, sink: Sink<'_>) -> Result<(), Fa
     let length = Cell::new(0);
     let mut json = serde_json::Deserializer::from_reader(bounded::json(input, &length));
     let mut entries = Entries::<E> { sink, failure: None, length: &length, entry: PhantomData };
-    json.deserialize_any(&mut entries).and_then(|()| json.end()).map_err(|error| match entries.failure {
-        Some(failure) => failure,
-        None if error.is_io() => unreadable(name, &error.into()),
-        None => Failure::input(format!(
-            "{name}, line {}: {}; the file begins like one of `{}`",
-            error.line(),
-            describe(&error),
-            E::PROGRAM
-        )),
+    json.deserialize_any(&mut entries).and_then(|()| json.end()).map_err(|error| {
+        match entries.failure {
+            Some(failure) => failure,
+            None if error.is_io() => unreadable(name, &error.into()),
+            None => Failure::input(format!(
+                "{name}, line {}: {}; the file begins like one of `{}`",
+                error.line(),
+                describe(&error),
+                E::PROGRAM
+            )),
+        }
     })
 }
 
 /// Says what the parser has found, without the value that it may quote.
 pub(super) fn describe(error: &serde_json::Error) -> String {
     let said = error.to_string();
-    let what = match said.split([',', ':']).next().and_then(|start| start.split(" at line ").next()) {
+    let what = match said.split([',', ':']).next().and_then(|start| start.split(" at line ").next())
+    {
         _ if error.is_eof() => "the rest is missing",
         what => what.unwrap_or_default(),
     };

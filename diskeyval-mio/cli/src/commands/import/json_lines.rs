@@ -1,7 +1,8 @@
 //! Reads an export: a line of JSON for each key.
 //!
-//! In format 1, a text with `\x` has the escapes of `get`, which other programs do not know. Format 2 has no such text, but
-//! `keyHex` and `valueHex`. No line shows its format, so the user has to say what such a text means.
+//! In format 1, a text with `\x` has the escapes of `get`, which other programs do not know. Format
+//! 2 has no such text, but `keyHex` and `valueHex`. No line shows its format, so the user has to
+//! say what such a text means.
 
 use std::cell::Cell;
 use std::io::{self, BufRead, Read};
@@ -16,10 +17,12 @@ use super::{Item, MIB, Pair, Sink, bounded};
 use crate::commands::files::unreadable;
 use crate::exit::Failure;
 
-/// A longer line is parsed while it is read. That is slower, but needs no copy of it, and stops at its first mistake.
+/// A longer line is parsed while it is read. That is slower, but needs no copy of it, and stops at
+/// its first mistake.
 const LONGEST_KEPT: u64 = 4 * MIB as u64;
 
-pub(super) const FORM: &str = r#"a line is {"key": "K", "value": "V"}, with "seconds" if the key expires"#;
+pub(super) const FORM: &str =
+    r#"a line is {"key": "K", "value": "V"}, with "seconds" if the key expires"#;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -46,17 +49,21 @@ pub(super) fn read(
         let wrong = |why| Failure::input(format!("{name}, line {number}: {why}; {FORM}"));
         let failed = |error| unreadable(&format!("{name}, line {number}"), &error);
         start.clear();
-        let length = input.by_ref().take(LONGEST_KEPT).read_until(b'\n', &mut start).map_err(failed)?;
+        let length =
+            input.by_ref().take(LONGEST_KEPT).read_until(b'\n', &mut start).map_err(failed)?;
         if length == 0 {
             break;
         }
         let is_whole = (length as u64) < LONGEST_KEPT || start.ends_with(b"\n");
         let mut rest = RestOfLine { input: &mut input, is_over: is_whole };
-        let fields = match start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start).trim_ascii_start() {
+        let fields = match start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start).trim_ascii_start()
+        {
             [] if is_whole => continue,
             [b'#', ..] => {
                 let allowed = (bounded::LONGEST - length) as u64;
-                match io::copy(&mut rest.by_ref().take(allowed + 1), &mut io::sink()).map_err(failed)? {
+                match io::copy(&mut rest.by_ref().take(allowed + 1), &mut io::sink())
+                    .map_err(failed)?
+                {
                     skipped if skipped > allowed => return Err(failed(bounded::too_long())),
                     _ => continue,
                 }
@@ -64,8 +71,9 @@ pub(super) fn read(
             line if is_whole => serde_json::from_slice(line.trim_ascii_end()),
             line => serde_json::from_reader(bounded::json(line.chain(rest), &Cell::new(0))),
         };
-        let fields = fields
-            .map_err(|error| if error.is_io() { failed(error.into()) } else { wrong(describe(&error)) })?;
+        let fields = fields.map_err(|error| {
+            if error.is_io() { failed(error.into()) } else { wrong(describe(&error)) }
+        })?;
         sink(Item::Pair(pair(fields, flags).map_err(wrong)?))?;
     }
     Ok(())
@@ -97,12 +105,13 @@ fn pair(fields: Fields, flags: ImportFlags) -> Result<Pair, String> {
         (Some(Value::String(given)), None) if flags.is_literal || !text::has_escape(&given) => {
             Ok(given.into_bytes())
         }
-        (Some(Value::String(given)), None) if flags.is_escaped => text::unescape(&given).ok_or_else(|| {
-            format!(r"`{name}` has a `\` that is no escape: --literal takes texts as they are")
-        }),
+        (Some(Value::String(given)), None) if flags.is_escaped => text::unescape(&given)
+            .ok_or_else(|| {
+                format!(r"`{name}` has a `\` that is no escape: --literal takes texts as they are")
+            }),
         (Some(Value::String(_)), None) => Err(format!(
-            "`{name}` has `\\x`, which may be text or an escape: add --literal to keep the text, or --escaped for an export of \
-             format 1, and for lines of `scan` or `watch`"
+            "`{name}` has `\\x`, which may be text or an escape: add --literal to keep the text, \
+             or --escaped for an export of format 1, and for lines of `scan` or `watch`"
         )),
         (None, Some(Shallow(hex))) => hex
             .as_str()
@@ -111,10 +120,15 @@ fn pair(fields: Fields, flags: ImportFlags) -> Result<Pair, String> {
         (Some(_), Some(_)) => Err(format!("`{name}Hex` takes the place of `{name}`")),
         (_, None) => Err(format!("`{name}` has to be a text in quotation marks")),
     };
-    let (key, value) =
-        (bytes("key", fields.key, fields.key_hex)?, bytes("value", fields.value, fields.value_hex)?);
+    let (key, value) = (
+        bytes("key", fields.key, fields.key_hex)?,
+        bytes("value", fields.value, fields.value_hex)?,
+    );
     let seconds = |Shallow(given)| {
-        given.as_f64().filter(|seconds| *seconds >= 0.01).ok_or("`seconds` is a number from 0.01 on")
+        given
+            .as_f64()
+            .filter(|seconds| *seconds >= 0.01)
+            .ok_or("`seconds` is a number from 0.01 on")
     };
     Ok(Pair { key, value, seconds: fields.seconds.map(seconds).transpose()? })
 }

@@ -35,7 +35,8 @@ impl Losses {
         let more = (self.count > NAMED).then(|| format!("and {} more", self.count - NAMED));
         let all = Vec::from_iter(self.first.into_iter().chain(more)).join("; ");
         Err(Failure::not_accepted(format!(
-            "nothing was written, since the import would be incomplete: {all}. To import the rest, add --partial"
+            "nothing was written, since the import would be incomplete: {all}. To import the \
+             rest, add --partial"
         )))
     }
 }

@@ -31,11 +31,13 @@ impl Server {
     pub(super) fn of(name: &str) -> Result<Option<Server>, Failure> {
         match name.split_once("://") {
             Some(("redis" | "valkey", rest)) => Server::parse(rest).map(Some).ok_or_else(|| {
-                Failure::input("the form of the URL is redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE]")
+                Failure::input(
+                    "the form of the URL is redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE]",
+                )
             }),
-            Some(("rediss" | "valkeys", _)) => {
-                Err(Failure::input("`import` does not speak TLS to Redis: use a tunnel, such as stunnel"))
-            }
+            Some(("rediss" | "valkeys", _)) => Err(Failure::input(
+                "`import` does not speak TLS to Redis: use a tunnel, such as stunnel",
+            )),
             _ => Ok(None),
         }
     }
@@ -46,10 +48,13 @@ impl Server {
         let decoded = |text| Vec::from_iter(percent_encoding::percent_decode_str(text));
         let (user, password) = match login.split_once(':') {
             Some((user, password)) => (user, Some(decoded(password))),
-            None => (login, env::var_os("REDISCLI_AUTH").map(|password| password.into_encoded_bytes())),
+            None => {
+                (login, env::var_os("REDISCLI_AUTH").map(|password| password.into_encoded_bytes()))
+            }
         };
         // As for redis-cli, a single word before the `@` is the password if there is no other.
-        let login = [decoded(user)].into_iter().chain(password).filter(|word| !word.is_empty()).collect();
+        let login =
+            [decoded(user)].into_iter().chain(password).filter(|word| !word.is_empty()).collect();
         let address = host.parse().or_else(|_| format!("{host}:6379").parse()).ok()?;
         Some(Server {
             address,
@@ -62,16 +67,26 @@ impl Server {
     pub(super) fn check(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(), Failure> {
         let (mut redis, info) = self.begin(may_be_stale, sink)?;
         self.databases(&info).into_iter().try_for_each(|database| {
-            redis.for_each_page(database, |redis, names| redis.supported(database, names, sink).map(drop))
+            redis.for_each_page(database, |redis, names| {
+                redis.supported(database, names, sink).map(drop)
+            })
         })
     }
 
-    /// Connects, and passes on what the server's description shows to be lost. Returns that description, too.
-    fn begin(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(Connection<'_>, String), Failure> {
+    /// Connects, and passes on what the server's description shows to be lost. Returns that
+    /// description, too.
+    fn begin(
+        &self,
+        may_be_stale: bool,
+        sink: Sink<'_>,
+    ) -> Result<(Connection<'_>, String), Failure> {
         let mut redis = Connection::open(&self.address)?;
         if !self.login.is_empty() {
             redis.ask(
-                &[&b"AUTH"[..]].into_iter().chain(self.login.iter().map(Vec::as_slice)).collect::<Vec<_>>(),
+                &[&b"AUTH"[..]]
+                    .into_iter()
+                    .chain(self.login.iter().map(Vec::as_slice))
+                    .collect::<Vec<_>>(),
             )?;
         }
         let info = self.describe(&mut redis, may_be_stale)?;
@@ -88,7 +103,9 @@ impl Server {
                 ["subexpiry", "keys_with_volatile_items"].contains(&name) && count != "0"
             };
             if counts.split(',').filter_map(|count| count.split_once('=')).any(has_ttls) {
-                sink(Item::Loss(format!("fields of hashes lose their TTLs (database {database})")))?;
+                sink(Item::Loss(format!(
+                    "fields of hashes lose their TTLs (database {database})"
+                )))?;
             }
         }
         Ok((redis, info))
@@ -103,8 +120,8 @@ impl Server {
         };
         if info.contains("master_link_status:down") && !may_be_stale {
             return Err(Failure::not_accepted(format!(
-                "Redis at {} is a replica without a link to its master, so its keys may be old or missing: name the master, or add \
-                 --stale if that is lost",
+                "Redis at {} is a replica without a link to its master, so its keys may be old or \
+                 missing: name the master, or add --stale if that is lost",
                 self.address
             )));
         }
@@ -112,7 +129,8 @@ impl Server {
     }
 
     fn databases(&self, info: &str) -> Vec<u64> {
-        self.database.map_or_else(|| keyspace(info).map(|(number, _)| number).collect(), |only| vec![only])
+        self.database
+            .map_or_else(|| keyspace(info).map(|(number, _)| number).collect(), |only| vec![only])
     }
 
     pub(super) fn copy(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(), Failure> {
@@ -123,7 +141,9 @@ impl Server {
             sink(item)
         };
         for database in self.databases(&info) {
-            redis.for_each_page(database, |redis, names| redis.copy_keys(database, names, &mut pass))?;
+            redis.for_each_page(database, |redis, names| {
+                redis.copy_keys(database, names, &mut pass)
+            })?;
         }
         // The link may have failed meanwhile.
         self.describe(&mut redis, may_be_stale)?;
@@ -137,9 +157,9 @@ impl Server {
             Some(only) if !used.is_empty() && !used.contains(&only) => {
                 format!("has no keys in database {only}, but in {used:?}")
             }
-            None if used.is_empty() => {
-                "names no database with keys: if it has some, give one as in redis://HOST:PORT/0".into()
-            }
+            None if used.is_empty() => "names no database with keys: if it has some, give one as \
+                                        in redis://HOST:PORT/0"
+                .into(),
             _ => "shows this user no keys".into(),
         };
         Err(Failure::input(format!("nothing was imported, since Redis at {} {why}", self.address)))
@@ -173,7 +193,8 @@ pub(super) fn read_reply(input: &mut impl BufRead) -> io::Result<Reply> {
         if input.take(4096).read_until(b'\n', &mut line)? == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
-        let (kind, text) = line.strip_suffix(b"\r\n").and_then(<[u8]>::split_first).ok_or_else(invalid)?;
+        let (kind, text) =
+            line.strip_suffix(b"\r\n").and_then(<[u8]>::split_first).ok_or_else(invalid)?;
         let length = str::from_utf8(text).ok().and_then(|text| text.parse::<u64>().ok());
         bytes = bytes
             .saturating_add(line.len() as u64)
@@ -229,7 +250,10 @@ fn failure(address: &Address, why: &str) -> Failure {
     } else {
         ""
     };
-    Failure::failed(format!("cannot copy from Redis at {address}: {}{remedy}", why.trim_end_matches('.')))
+    Failure::failed(format!(
+        "cannot copy from Redis at {address}: {}{remedy}",
+        why.trim_end_matches('.')
+    ))
 }
 
 impl Connection<'_> {
@@ -313,7 +337,9 @@ impl Connection<'_> {
                 (b"string" | b"hash", Ok(key)) => {
                     supported.push(Supported { name, key: key.to_vec(), is_hash: kind == b"hash" })
                 }
-                _ => sink(unsupported(database, name, &format!("it is a {}", kind.escape_ascii())))?,
+                _ => {
+                    sink(unsupported(database, name, &format!("it is a {}", kind.escape_ascii())))?
+                }
             }
         }
         Ok(supported)
@@ -342,9 +368,8 @@ impl Connection<'_> {
                 // The key is gone by now.
                 Reply::Words(words) if words.is_empty() || ttl < -1.0 => continue,
                 Reply::Words(words) if is_hash => pair(redis_keys::hash(words.as_chunks().0)),
-                Reply::Words(words) => {
-                    redis_keys::string(words[0].clone()).map_or_else(|why| left_out(name, why), pair)
-                }
+                Reply::Words(words) => redis_keys::string(words[0].clone())
+                    .map_or_else(|why| left_out(name, why), pair),
                 Reply::TooLarge => Item::TooLarge(key),
                 Reply::Error(why) if why.starts_with("WRONGTYPE") => {
                     left_out(name, "its type has just changed")

@@ -1,7 +1,8 @@
-//! Sorts the pairs of a source by their keys, in bounded memory: sorted runs go to a temporary file, and are merged.
+//! Sorts the pairs of a source by their keys, in bounded memory: sorted runs go to a temporary
+//! file, and are merged.
 //!
-//! Without room for that file, the rest stays in memory. Passing it on early would let an earlier line for a key win,
-//! since the import's own write takes the key out of the range.
+//! Without room for that file, the rest stays in memory. Passing it on early would let an earlier
+//! line for a key win, since the import's own write takes the key out of the range.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -47,7 +48,8 @@ impl Sorter {
         }
     }
 
-    /// Passes on the pairs of a source in order, and of those with the same key only the last. Other items pass at once.
+    /// Passes on the pairs of a source in order, and of those with the same key only the last.
+    /// Other items pass at once.
     pub(super) fn sort(
         mut self,
         source: impl FnOnce(Sink<'_>) -> Result<(), Failure>,
@@ -167,7 +169,11 @@ impl Merge<'_> {
             self.read_key(number)?;
             // Otherwise a later run has the key, too.
             if self.keys.peek().is_none_or(|Reverse((next, _))| *next != key) {
-                return Ok(Some(Pair { key, value, seconds: (!seconds.is_nan()).then_some(seconds) }));
+                return Ok(Some(Pair {
+                    key,
+                    value,
+                    seconds: (!seconds.is_nan()).then_some(seconds),
+                }));
             }
         }
         Ok(None)

@@ -13,7 +13,9 @@ fn items(file: impl Into<Vec<u8>>, flags: ImportFlags) -> Result<Vec<String>, St
     let mut items = Vec::new();
     let mut note = |item| {
         items.push(match item {
-            Item::Pair(Pair { key, value, .. }) => format!("{}={}", key.escape_ascii(), value.escape_ascii()),
+            Item::Pair(Pair { key, value, .. }) => {
+                format!("{}={}", key.escape_ascii(), value.escape_ascii())
+            }
             Item::Spared(key, _) | Item::Unsupported(key, _) | Item::TooLarge(key) => {
                 format!("not {}", key.escape_ascii())
             }
@@ -28,30 +30,44 @@ fn items(file: impl Into<Vec<u8>>, flags: ImportFlags) -> Result<Vec<String>, St
 
 const ETCD: &str = r#"{"header":{"revision":9},"kvs":[{"key":"YQ==","version":1,"value":"/wA="},{"key":"Yg=="},
     {"key":"Yw==","value":"MQ==","lease":7587869817396862469}],"more":true,"count":9}"#;
-const CONSUL: &str = "[\n\t{\"key\": \"a/\", \"flags\": 0, \"value\": \"\"},\n\t{\"key\": \"a/b\", \"flags\": 42, \"value\": \"MQ==\"},\n\t\
-    {\"key\": \"a/.lock\", \"flags\": 3304740253564472344, \"value\": \"\"}\n]\n";
+const CONSUL: &str = "[\n\t{\"key\": \"a/\", \"flags\": 0, \"value\": \"\"},\n\t{\"key\": \
+                      \"a/b\", \"flags\": 42, \"value\": \"MQ==\"},\n\t{\"key\": \"a/.lock\", \
+                      \"flags\": 3304740253564472344, \"value\": \"\"}\n]\n";
 
 #[test]
 fn files_of_etcd_and_consul_are_read_as_shells_save_them() {
-    for (file, expected) in
-        [(ETCD, [r"a=\xff\x00", "b=", "not c", "loss"]), (CONSUL, ["a/=", "loss", "a/b=1", "not a/.lock"])]
-    {
+    for (file, expected) in [
+        (ETCD, [r"a=\xff\x00", "b=", "not c", "loss"]),
+        (CONSUL, ["a/=", "loss", "a/b=1", "not a/.lock"]),
+    ] {
         let marked = format!("\u{feff}{}", file.replace('\n', "\r\n"));
-        for bytes in
-            [file.into(), marked.encode_utf16().flat_map(u16::to_le_bytes).collect(), marked.into_bytes()]
-        {
+        for bytes in [
+            file.into(),
+            marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            marked.into_bytes(),
+        ] {
             assert_eq!(items(bytes, ImportFlags::default()).expect(file), expected);
         }
-        assert!((10..file.len() - 1).all(|cut| items(&file[..cut], ImportFlags::default()).is_err()));
+        assert!(
+            (10..file.len() - 1).all(|cut| items(&file[..cut], ImportFlags::default()).is_err())
+        );
     }
 }
 
 #[test]
 fn only_a_flag_gives_a_meaning_to_an_escape() {
     let (file, none) = (r#"{"key":"a\\n","value":"\\x41\\n"}"#, ImportFlags::default());
-    assert!(items(file, none).is_err_and(|why| why.contains("--literal") && why.contains("--escaped")));
-    assert_eq!(items(file, ImportFlags { is_escaped: true, ..none }).expect("valid"), [r"a\\n=A\n"]);
-    assert_eq!(items(file, ImportFlags { is_literal: true, ..none }).expect("valid"), [r"a\\n=\\x41\\n"]);
+    assert!(
+        items(file, none).is_err_and(|why| why.contains("--literal") && why.contains("--escaped"))
+    );
+    assert_eq!(
+        items(file, ImportFlags { is_escaped: true, ..none }).expect("valid"),
+        [r"a\\n=A\n"]
+    );
+    assert_eq!(
+        items(file, ImportFlags { is_literal: true, ..none }).expect("valid"),
+        [r"a\\n=\\x41\\n"]
+    );
 }
 
 #[test]
@@ -76,7 +92,8 @@ fn an_error_names_the_field_or_the_format_and_no_value() {
 #[test]
 fn a_reply_that_is_too_large_is_skipped() {
     let large = b"*2\r\n$40000000\r\n".chain(io::repeat(0).take(40_000_000));
-    let mut input = BufReader::new(large.chain(&b"\r\n$1\r\na\r\n*2\r\n:7\r\n*1\r\n$0\r\n\r\n$-1\r\n"[..]));
+    let mut input =
+        BufReader::new(large.chain(&b"\r\n$1\r\na\r\n*2\r\n:7\r\n*1\r\n$0\r\n\r\n$-1\r\n"[..]));
     let replies = [(); 3].map(|()| read_reply(&mut input).expect("a reply"));
     assert_eq!(
         replies,
@@ -118,7 +135,10 @@ fn an_endless_pipe_is_refused_with_its_cause() {
         let input = start.as_bytes().chain(Endless(repeated.bytes().cycle()));
         let mut pipe = Pipe::new(Box::new(input), || Temporary::with_limit(300 * MIB as u64));
         let error = format!("{:?}", check(&mut pipe, "-", ImportFlags::default()).err());
-        assert!(error.contains(said) && error.contains("nothing was written"), "{start}{repeated}: {error}");
+        assert!(
+            error.contains(said) && error.contains("nothing was written"),
+            "{start}{repeated}: {error}"
+        );
     }
 }
 
@@ -132,11 +152,13 @@ fn long_lines_and_long_documents_are_read_whole() {
         for bytes in [text.encode_utf16().flat_map(u16::to_le_bytes).collect(), text.into_bytes()] {
             assert_eq!(items(bytes, ImportFlags::default()), Ok(vec![format!("k={value}"); 3]));
         }
-        let broken = items(format!("{line}\n{}\n}}", &line[..line.len() - 1]), ImportFlags::default());
+        let broken =
+            items(format!("{line}\n{}\n}}", &line[..line.len() - 1]), ImportFlags::default());
         assert!(broken.is_err_and(|why| why.contains("line 2: the rest is missing")));
     }
     let entries =
-        vec![format!(r#"{{"key":"YQ==","flags":0,"value":"{}"}}"#, "AAAA".repeat(MIB)); 30].join(",");
+        vec![format!(r#"{{"key":"YQ==","flags":0,"value":"{}"}}"#, "AAAA".repeat(MIB)); 30]
+            .join(",");
     for file in [format!("[{entries}]"), format!(r#"{{"kvs":[{entries}]}}"#)] {
         assert_eq!(items(file, ImportFlags::default()).map(|items| items.len()), Ok(30));
     }
@@ -148,8 +170,12 @@ fn no_directory() -> io::Result<Temporary> {
 
 #[test]
 fn a_pipe_is_read_again_whether_or_not_it_can_be_copied() {
-    for (lines, has_directory, is_checked) in [(10, false, true), (5000, true, true), (5000, false, false)] {
-        let text = String::from_iter((0..lines).map(|key| format!("{{\"key\":\"{key}\",\"value\":\"\"}}\n")));
+    for (lines, has_directory, is_checked) in
+        [(10, false, true), (5000, true, true), (5000, false, false)]
+    {
+        let text = String::from_iter(
+            (0..lines).map(|key| format!("{{\"key\":\"{key}\",\"value\":\"\"}}\n")),
+        );
         let create = if has_directory { Temporary::new } else { no_directory };
         let mut pipe = Pipe::new(Box::new(Cursor::new(text.clone())), create);
         let keys = check(&mut pipe, "-", ImportFlags::default()).ok().map(|checked| checked.keys);
@@ -187,8 +213,9 @@ fn last_of_each_key(pairs: &[Pair]) -> Vec<Pair> {
 }
 
 fn pair() -> impl Strategy<Value = Pair> {
-    ("[ab]{0,6}", any::<u8>(), 0..3 * MIB, prop::option::of(0.01..1e9))
-        .prop_map(|(key, byte, length, seconds)| Pair { key: key.into(), value: vec![byte; length], seconds })
+    ("[ab]{0,6}", any::<u8>(), 0..3 * MIB, prop::option::of(0.01..1e9)).prop_map(
+        |(key, byte, length, seconds)| Pair { key: key.into(), value: vec![byte; length], seconds },
+    )
 }
 
 proptest! {

@@ -55,8 +55,10 @@ impl<'t> Writer<'t> {
         between: Option<Between>,
         flags: ImportFlags,
     ) -> Writer<'t> {
-        let (written, of_all) =
-            (Counter::default(), checked.map(|checked| format!(" of {}", checked.keys)).unwrap_or_default());
+        let (written, of_all) = (
+            Counter::default(),
+            checked.map(|checked| format!(" of {}", checked.keys)).unwrap_or_default(),
+        );
         let shown = written.clone();
         // The list of a dry run shows its progress.
         let progress = (!between.as_ref().is_some_and(|between| between.is_dry_run))
@@ -86,7 +88,9 @@ impl<'t> Writer<'t> {
     ) -> Result<String, Failure> {
         // `--between` reads ranges, so the keys of a batch have to be neighbours.
         let done = match self.between.is_some() && !self.is_sorted {
-            true => Sorter::new(Temporary::new, log::warning).sort(source, &mut |item| self.take(item)),
+            true => {
+                Sorter::new(Temporary::new, log::warning).sort(source, &mut |item| self.take(item))
+            }
             false => source(&mut |item| self.take(item)),
         };
         let done = done.and_then(|()| self.flush());
@@ -101,7 +105,9 @@ impl<'t> Writer<'t> {
         }
         match (self.refusal, done) {
             (Some(answer), _) if written == 0 => Ok(answer),
-            (Some(answer), _) => Ok(format!("unknown: only {are_written}: repeat the import ({answer})")),
+            (Some(answer), _) => {
+                Ok(format!("unknown: only {are_written}: repeat the import ({answer})"))
+            }
             (None, Err(failure)) if written == 0 => Err(failure),
             (None, Err(failure)) => {
                 // The exit code is that of the answer.
@@ -110,11 +116,13 @@ impl<'t> Writer<'t> {
             }
             (None, Ok(())) if self.too_large > 0 && written == 0 => Ok(TOO_LARGE.into()),
             (None, Ok(())) if self.too_large > 0 => Ok(format!(
-                "unknown: {are_written}, and {} too large: store such values elsewhere, or raise `maxValue`",
+                "unknown: {are_written}, and {} too large: store such values elsewhere, or raise \
+                 `maxValue`",
                 count(self.too_large, "is", "are")
             )),
             (None, Ok(())) if self.lost > 0 => Ok(format!(
-                "{}: {are_written}, and the import is incomplete, as stderr shows: --partial accepts that",
+                "{}: {are_written}, and the import is incomplete, as stderr shows: --partial \
+                 accepts that",
                 if written == 0 { "refused" } else { "unknown" }
             )),
             (None, Ok(())) => Ok(match self.between.filter(|between| between.is_dry_run) {
@@ -182,11 +190,14 @@ impl<'t> Writer<'t> {
                 }
                 Err(answer)
                     if answer == TOO_LARGE
-                        || answer.starts_with("refused: ") && answer.contains("bytes, and the limit is") =>
+                        || answer.starts_with("refused: ")
+                            && answer.contains("bytes, and the limit is") =>
                 {
                     return match pairs {
                         [pair] => self.take(Item::TooLarge(pair.key.clone())),
-                        _ => pairs.chunks(pairs.len().div_ceil(2)).try_for_each(|half| self.write(half)),
+                        _ => pairs
+                            .chunks(pairs.len().div_ceil(2))
+                            .try_for_each(|half| self.write(half)),
                     };
                 }
                 Err(answer) if self.retries.wait_after(&answer) => {}
@@ -227,9 +238,11 @@ pub(super) fn ask<A: DeserializeOwned>(
     call: &Call,
 ) -> Result<Result<A, String>, Failure> {
     let answer = target.request(call)?;
-    Ok(serde_json::from_slice(&answer).map_err(|_| match answer.starts_with(b"error: the line is longer") {
-        true => TOO_LARGE.into(),
-        false => String::from_utf8_lossy(answer.trim_ascii_end()).into_owned(),
+    Ok(serde_json::from_slice(&answer).map_err(|_| {
+        match answer.starts_with(b"error: the line is longer") {
+            true => TOO_LARGE.into(),
+            false => String::from_utf8_lossy(answer.trim_ascii_end()).into_owned(),
+        }
     }))
 }
 
@@ -278,8 +291,8 @@ impl Operation<'_> {
     }
 }
 
-/// Returns a value as text, unless hexadecimal digits serve better: a node takes lines of twice the largest value, and escapes can
-/// take more.
+/// Returns a value as text, unless hexadecimal digits serve better: a node takes lines of twice the
+/// largest value, and escapes can take more.
 pub(super) fn as_text(value: &[u8]) -> Option<&str> {
     str::from_utf8(value)
         .ok()
@@ -288,5 +301,7 @@ pub(super) fn as_text(value: &[u8]) -> Option<&str> {
 
 /// Returns by how many bytes a text grows in JSON, at most.
 fn added_by_escapes(text: &[u8]) -> usize {
-    text.iter().map(|byte| 5 * usize::from(*byte < b' ') + usize::from(matches!(byte, b'"' | b'\\'))).sum()
+    text.iter()
+        .map(|byte| 5 * usize::from(*byte < b' ') + usize::from(matches!(byte, b'"' | b'\\')))
+        .sum()
 }

@@ -10,9 +10,13 @@ use super::{Cluster, Halt, id};
 use crate::demo::messages::Order;
 
 impl Cluster {
-    /// Requests a membership change from a node. The answer is the entry of the change or an error; there
-    /// is none if the node is killed.
-    pub fn ask_for_change(&self, asked: usize, change: MemberChange) -> Receiver<Result<u64, String>> {
+    /// Requests a membership change from a node. The answer is the entry of the change or an error;
+    /// there is none if the node is killed.
+    pub fn ask_for_change(
+        &self,
+        asked: usize,
+        change: MemberChange,
+    ) -> Receiver<Result<u64, String>> {
         self.order(asked, &Order::Change(change))
     }
 
@@ -28,7 +32,10 @@ impl Cluster {
 
     /// Returns the id and address of a node.
     pub fn member(&self, number: usize) -> Member {
-        Member { node: id(number), address: self.nodes[number].setup.address.to_string().parse().ok() }
+        Member {
+            node: id(number),
+            address: self.nodes[number].setup.address.to_string().parse().ok(),
+        }
     }
 
     /// Returns `true` if a node has reported that it is admitted.
@@ -59,7 +66,8 @@ impl Cluster {
         self.revive(number)
     }
 
-    /// Restarts a removed node as a new one that joins: with an empty directory, and with one known member.
+    /// Restarts a removed node as a new one that joins: with an empty directory, and with one known
+    /// member.
     pub fn renew(&mut self, number: usize, known: usize) -> Result<(), Halt> {
         self.kill(number)?;
         let address = self.nodes[known].setup.address;
@@ -67,7 +75,10 @@ impl Cluster {
         if let Some(kept) = &config.persistence {
             match fs::remove_dir_all(&kept.dir) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(Halt::Trouble(format!("cannot delete the directory {}: {error}", kept.dir)));
+                    return Err(Halt::Trouble(format!(
+                        "cannot delete the directory {}: {error}",
+                        kept.dir
+                    )));
                 }
                 Ok(()) | Err(_) => {}
             }

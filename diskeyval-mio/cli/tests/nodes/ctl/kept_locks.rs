@@ -37,7 +37,10 @@ fn a_lock_without_a_command_is_refused_with_the_form_that_has_one() {
     let mut node = Node::of(diskeyval().args(["node", "--alone"]));
     for line in ["lock job 60", "unlock job"] {
         let answer = node.ask(line);
-        assert!(answer.starts_with("error: ") && answer.contains("lock K SECONDS COMMAND..."), "{answer}");
+        assert!(
+            answer.starts_with("error: ") && answer.contains("lock K SECONDS COMMAND..."),
+            "{answer}"
+        );
     }
 }
 
@@ -47,13 +50,18 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
     let revision = dev.ask("ctl", &["set", "k", "v"]).trim_end().replace("ok ", "");
     let job = Job::of(&mut dev.command("ctl", &[]), "job").running();
     let queue = || {
-        serde_json::from_str::<Value>(&dev.ask("ctl", &["scan", "lock/3/"])).expect("JSON")["pairs"].take()
+        serde_json::from_str::<Value>(&dev.ask("ctl", &["scan", "lock/3/"])).expect("JSON")["pairs"]
+            .take()
     };
     let before = queue();
     let key = before[0]["key"].as_str().expect("a key");
-    std::fs::write(dev.scratch.file("keys"), json!({"key": key, "value": "1"}).to_string()).expect("a file");
-    let batches =
-        [json!([{"delete": key}]), json!([{"set": key, "value": "1"}]), json!([{"add": key, "by": 1}])];
+    std::fs::write(dev.scratch.file("keys"), json!({"key": key, "value": "1"}).to_string())
+        .expect("a file");
+    let batches = [
+        json!([{"delete": key}]),
+        json!([{"set": key, "value": "1"}]),
+        json!([{"add": key, "by": 1}]),
+    ];
     for caller in ["ctl", "client"] {
         for command in [
             &["delete", key][..],
@@ -66,15 +74,20 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
         ] {
             dev.fails(caller, command, 2, "unlock --force");
         }
-        batches
-            .iter()
-            .for_each(|batch| dev.fails(caller, &["batch", &batch.to_string()], 2, "unlock --force"));
-        dev.ask(caller, &["batch", &json!([{"check": key, "revision": before[0]["revision"]}]).to_string()]);
+        batches.iter().for_each(|batch| {
+            dev.fails(caller, &["batch", &batch.to_string()], 2, "unlock --force")
+        });
+        dev.ask(
+            caller,
+            &["batch", &json!([{"check": key, "revision": before[0]["revision"]}]).to_string()],
+        );
         dev.ask(caller, &["import", "keys"]);
 
         // Keys that only look similar are deleted, on both sides of the queue.
         for prefix in ["l", "lock/"] {
-            ["lock/1", "lock/mine"].into_iter().for_each(|key| drop(dev.ask(caller, &["set", key, "1"])));
+            ["lock/1", "lock/mine"]
+                .into_iter()
+                .for_each(|key| drop(dev.ask(caller, &["set", key, "1"])));
             assert_eq!(dev.ask(caller, &["delete", "--prefix", prefix, "--dry-run"]), "count 2\n");
             assert!(dev.ask(caller, &["delete", "--prefix", prefix]).ends_with(" 2\n"));
         }
@@ -82,21 +95,30 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
         assert!(dev.ask(caller, &["delete", "--prefix", "lock/3/"]).ends_with(" 0\n"));
     }
     let done = dev.ctl(&["delete", "--prefix", "lock/"]);
-    assert!(done.status.success() && text(&done.stderr).contains("1 key is left out: held by"), "{done:?}");
+    assert!(
+        done.status.success() && text(&done.stderr).contains("1 key is left out: held by"),
+        "{done:?}"
+    );
     let until = dev.ask("ctl", &["set", "k", "w"]).trim_end().replace("ok ", "");
     dev.ask("ctl", &["undo", "", &revision, &until, "--overwrite"]);
     assert_eq!(queue(), before);
     assert_eq!(job.finish(), Some(0));
 }
 
-/// It takes twice the time to live: that is how long the lock must last, and then how long it is left to expire.
+/// It takes twice the time to live: that is how long the lock must last, and then how long it is
+/// left to expire.
 #[test]
 fn the_processes_of_a_command_keep_its_lock_after_its_ctl_is_killed() {
     let (_dir, node) = serving();
     // Scripts use the low descriptors for themselves.
     let mut job = node.job(r#"exec 3<&- 4<&- 5<&- 6<&- 7<&- 8<&- 9<&-; sh -c 'echo "started" >&2; echo "step $$" >&2; exec cat'; cat"#);
-    let step =
-        job.error("step ").replace("step ", "").parse().ok().and_then(Pid::from_raw).expect("a process");
+    let step = job
+        .error("step ")
+        .replace("step ", "")
+        .parse()
+        .ok()
+        .and_then(Pid::from_raw)
+        .expect("a process");
     // This one has no process left, so it shows when the time to live is over.
     let other = Job::at(&node.data, "other").running();
     job.signal(Signal::KILL);
@@ -124,7 +146,8 @@ fn the_descriptor_of_a_command_takes_no_commands_and_does_not_outlast_a_normal_e
     let fifo = dir.file("fifo");
     assert!(Command::new("mkfifo").arg(&fifo).status().expect("it runs").success());
     let mut job = Node::of(
-        diskeyval().args(["ctl", "--data", &node.data, "lock", "job", "60", "sh", "-c", script, &fifo]),
+        diskeyval()
+            .args(["ctl", "--data", &node.data, "lock", "job", "60", "sh", "-c", script, &fifo]),
     );
     job.error("tries ");
     job.error("started");
@@ -139,7 +162,8 @@ fn the_descriptor_of_a_command_takes_no_commands_and_does_not_outlast_a_normal_e
 fn only_the_line_unlock_releases_the_lock_of_a_connection() {
     let (_dir, node) = serving();
     for (last_lines, stays) in [("remaining\nunlock\n", false), ("set k stolen\n", true)] {
-        let mut ctl = UnixStream::connect(format!("{}/control.sock", node.data)).expect("it listens");
+        let mut ctl =
+            UnixStream::connect(format!("{}/control.sock", node.data)).expect("it listens");
         ctl.write_all(b"attached timed lock job 60\n").expect("it reads");
         BufReader::new(&ctl).read_line(&mut String::new()).expect("an answer");
         ctl.write_all(last_lines.as_bytes()).expect("it reads");
@@ -152,9 +176,10 @@ fn only_the_line_unlock_releases_the_lock_of_a_connection() {
 
 #[test]
 fn a_node_that_restarts_keeps_a_lock_only_if_its_command_has_not_ended() {
-    for (script, stays) in
-        [("echo started >&2; exec cat", false), (r#"trap "" TERM; echo started >&2; exec cat"#, true)]
-    {
+    for (script, stays) in [
+        ("echo started >&2; exec cat", false),
+        (r#"trap "" TERM; echo started >&2; exec cat"#, true),
+    ] {
         let (_dir, mut node) = serving();
         let mut job = node.job(script);
         node.child.signal(Signal::TERM).expect("it runs");
@@ -186,7 +211,8 @@ fn a_ctl_that_may_not_signal_its_command_says_so_and_fails() {
             "job",
             "60",
         ]);
-        let mut job = Node::of(ctl.args(as_nobody).args(["sh", "-c", "echo started >&2; exec cat"]));
+        let mut job =
+            Node::of(ctl.args(as_nobody).args(["sh", "-c", "echo started >&2; exec cat"]));
         job.error("started");
         node.does(&["unlock", "--force", "job"], "ok ");
         let error = job.error("error: the lock \"job\" was lost");

@@ -27,8 +27,8 @@ fn a_command_is_ended_when_its_lock_is_taken_away() {
     assert_eq!(job.ended().code(), Some(123));
 }
 
-/// Runs a script with the lock of a mock node. `answer` gets each line, and whether the script has started. Without an answer, the
-/// node hangs for good.
+/// Runs a script with the lock of a mock node. `answer` gets each line, and whether the script has
+/// started. Without an answer, the node hangs for good.
 fn with_mock(script: &str, answer: fn(&str, bool) -> Option<&'static str>) -> (Scratch, Node) {
     let dir = Scratch::new();
     let socket = dir.file("control.sock");
@@ -40,8 +40,9 @@ fn with_mock(script: &str, answer: fn(&str, bool) -> Option<&'static str>) -> (S
             let flag = flag.clone();
             thread::spawn(move || {
                 let mut hangs = false;
-                for line in
-                    BufReader::new(stream.try_clone().expect("a socket")).lines().map_while(Result::ok)
+                for line in BufReader::new(stream.try_clone().expect("a socket"))
+                    .lines()
+                    .map_while(Result::ok)
                 {
                     let has_started = flag.load(Ordering::Relaxed);
                     if let Some(answer) = answer(&line, has_started).filter(|_| !hangs) {
@@ -53,8 +54,17 @@ fn with_mock(script: &str, answer: fn(&str, bool) -> Option<&'static str>) -> (S
             });
         }
     });
-    let job =
-        Node::of(diskeyval().args(["ctl", "--control", &socket, "lock", "job", "60", "sh", "-c", script]));
+    let job = Node::of(diskeyval().args([
+        "ctl",
+        "--control",
+        &socket,
+        "lock",
+        "job",
+        "60",
+        "sh",
+        "-c",
+        script,
+    ]));
     job.error("started");
     has_started.store(true, Ordering::Relaxed);
     (dir, job)
@@ -81,6 +91,8 @@ fn a_step_that_ignores_sigterm_is_killed_when_the_time_is_over() {
     });
     let step = job.error("step ").replace("step ", "/proc/");
     job.error("error: the lock \"job\" was lost");
-    assert!(!std::fs::read_to_string(format!("{step}/stat")).is_ok_and(|stat| stat.contains(") S ")));
+    assert!(
+        !std::fs::read_to_string(format!("{step}/stat")).is_ok_and(|stat| stat.contains(") S "))
+    );
     assert_eq!(job.ended().code(), Some(123));
 }

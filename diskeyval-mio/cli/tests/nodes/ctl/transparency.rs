@@ -1,4 +1,5 @@
-//! A command that runs with a lock behaves as without one: signals, the terminal, and what it inherits.
+//! A command that runs with a lock behaves as without one: signals, the terminal, and what it
+//! inherits.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -40,7 +41,8 @@ fn state(process: &str) -> Option<char> {
 fn the_lock_is_held_until_all_signalled_processes_have_ended() {
     let (_dir, node) = serving();
     // The step is an orphan from the start, and cleans up until it gets a line.
-    // Its child reports the start: just after the fork, that child would still have the trap, and would lose the signal.
+    // Its child reports the start: just after the fork, that child would still have the trap, and
+    // would lose the signal.
     let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
     let mut job = node.job(&format!("exec 3<&0; (sh -c '{step}' &); exec sleep 600"));
     signal(&job, Signal::TERM);
@@ -51,7 +53,8 @@ fn the_lock_is_held_until_all_signalled_processes_have_ended() {
     assert!(is_free(&node));
 }
 
-/// Returns a command that stands in for `su -c`, which needs root: a program of that name waits for a shell in a new session.
+/// Returns a command that stands in for `su -c`, which needs root: a program of that name waits for
+/// a shell in a new session.
 fn under_su(dir: &Scratch, script: &str) -> String {
     let (su, file) = (dir.file("su"), dir.file("script"));
     std::os::unix::fs::symlink("/bin/sh", &su).expect("a link");
@@ -66,7 +69,8 @@ const DAEMON: &str = "echo daemon $$ >&2; exec cat <&3";
 fn a_step_under_su_ends_before_the_lock_is_released() {
     let (dir, node) = serving();
     let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
-    let mut job = node.job(&format!("exec 3<&0; {}", under_su(&dir, &format!("sh -c '{step}'; exit"))));
+    let mut job =
+        node.job(&format!("exec 3<&0; {}", under_su(&dir, &format!("sh -c '{step}'; exit"))));
     signal(&job, Signal::TERM);
     job.error("cleaning");
     assert!(!is_free(&node));
@@ -79,8 +83,10 @@ fn a_step_under_su_ends_before_the_lock_is_released() {
 fn a_signal_for_a_job_under_su_does_not_kill_its_shell() {
     let (dir, node) = serving();
     // The signal would kill the shell under `su`. The stand-in ignores the signal, as `su` does.
-    let su =
-        under_su(&dir, "until [ -e $0.trap ]; do sleep 0.01; done; echo started >&2; read line <&3; exit 7");
+    let su = under_su(
+        &dir,
+        "until [ -e $0.trap ]; do sleep 0.01; done; echo started >&2; read line <&3; exit 7",
+    );
     let su = su.replacen("setsid", "setsid env --default-signal=USR1", 1);
     let trap = format!("trap 'echo signalled >&2' USR1; : > {}.trap", dir.file("script"));
     let mut job = node.job(&format!("exec 3<&0; trap '' USR1; {su} & {trap}; wait $!; wait $!"));
@@ -114,7 +120,9 @@ fn a_daemon_survives_its_job() {
 fn what_a_command_leaves_running_keeps_no_lock() {
     let (_dir, node) = serving();
     let mut job = node.job("exec 3<&0; cat <&3 & echo started >&2");
-    until("it has ended", || job.child.try_wait().expect("a child").is_some_and(|status| status.success()));
+    until("it has ended", || {
+        job.child.try_wait().expect("a child").is_some_and(|status| status.success())
+    });
     assert!(is_free(&node));
 }
 
@@ -122,7 +130,8 @@ fn what_a_command_leaves_running_keeps_no_lock() {
 fn a_command_is_stopped_continued_interrupted_and_killed_through_ctl() {
     let (_dir, node) = serving();
     let start = || {
-        // The runner of the tests may ignore signals, or have an orphaned process group, in which SIGTSTP has no effect.
+        // The runner of the tests may ignore signals, or have an orphaned process group, in which
+        // SIGTSTP has no effect.
         let mut ctl = Command::new("env");
         ctl.process_group(0).args(["--default-signal", DISKEYVAL]);
         ctl.args([
@@ -189,7 +198,8 @@ fn ctrl_c_ends_the_calling_script() {
     let (dir, node) = serving();
     let Some(mut shell) = Shell::open() else { return skipped("there is no `setsid`") };
     let script = format!(
-        "'{DISKEYVAL}' ctl --data '{}' lock job 60 sh -c 'echo ready; exec cat'\ntouch \"$0.next\"\n",
+        "'{DISKEYVAL}' ctl --data '{}' lock job 60 sh -c 'echo ready; exec cat'\ntouch \
+         \"$0.next\"\n",
         node.data
     );
     let file = dir.file("script");
@@ -213,8 +223,14 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     let word = OsStr::new;
     let commands: [&[&OsStr]; 4] = [
         // Signals 1 to 32. With the first thread, glibc takes signal 33 for itself.
-        &[word("sed"), word("-nE"), word(r"s/^(Sig[IB]..:).*(.{8})$/\1\2/p"), word("/proc/self/status")],
-        // The descriptor that keeps the lock is the only further one, and has no number that scripts can name.
+        &[
+            word("sed"),
+            word("-nE"),
+            word(r"s/^(Sig[IB]..:).*(.{8})$/\1\2/p"),
+            word("/proc/self/status"),
+        ],
+        // The descriptor that keeps the lock is the only further one, and has no number that
+        // scripts can name.
         &[
             word("sh"),
             word("-c"),
@@ -227,7 +243,8 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     ];
     for caller in [
         "\"$@\"; exit",
-        "trap '' HUP INT QUIT TERM USR1 TSTP PIPE; umask 027; ulimit -Sn 200; \"$@\" 7</dev/null; exit",
+        "trap '' HUP INT QUIT TERM USR1 TSTP PIPE; umask 027; ulimit -Sn 200; \"$@\" 7</dev/null; \
+         exit",
         "env --block-signal=TERM,USR2,CHLD --ignore-signal=CHLD,CONT \"$@\"; exit",
     ] {
         for command in commands {

@@ -23,8 +23,12 @@ fn a_document_in_the_place_of_a_string_is_not_built() {
     ] {
         let mut ctl = with_memory_cap(48);
         ctl.args(["ctl", "--control", &store.dir.file("control")]).args(command);
-        let done = run_with_input(&mut ctl, (input.replace("DOCUMENT", &document) + "\n").as_bytes());
-        assert!(text(&done.stderr).contains(said) && store.content().is_empty(), "{input}: {done:?}");
+        let done =
+            run_with_input(&mut ctl, (input.replace("DOCUMENT", &document) + "\n").as_bytes());
+        assert!(
+            text(&done.stderr).contains(said) && store.content().is_empty(),
+            "{input}: {done:?}"
+        );
     }
 }
 
@@ -40,9 +44,13 @@ fn a_wrong_pipe_is_refused_before_its_end() {
     assert!(text(&output_of(ctl).stderr).contains("line 1"));
 }
 
-/// Runs `import --between` for keys with these numbers. Returns how many bytes the node has answered.
+/// Runs `import --between` for keys with these numbers. Returns how many bytes the node has
+/// answered.
 fn bytes_to_compare(store: &Store, numbers: impl Iterator<Item = usize>) -> u64 {
-    bytes_for_lines(store, numbers.map(|number| format!("{{\"key\":\"{number:04}\",\"value\":\"same\"}}\n")))
+    bytes_for_lines(
+        store,
+        numbers.map(|number| format!("{{\"key\":\"{number:04}\",\"value\":\"same\"}}\n")),
+    )
 }
 
 fn bytes_for_lines(store: &Store, lines: impl Iterator<Item = String>) -> u64 {
@@ -56,8 +64,18 @@ fn bytes_for_lines(store: &Store, lines: impl Iterator<Item = String>) -> u64 {
             io::copy(&mut &node, &mut &caller)
         })
     });
-    let done =
-        run(&["ctl", "--control", &relay, "--timeout-ms", "120s", "import", "--between", "0", "1000", &file]);
+    let done = run(&[
+        "ctl",
+        "--control",
+        &relay,
+        "--timeout-ms",
+        "120s",
+        "import",
+        "--between",
+        "0",
+        "1000",
+        &file,
+    ]);
     assert!(text(&done.stdout).ends_with(" 0\n") && done.stderr.is_empty(), "{done:?}");
     fs::remove_file(relay).expect("a socket");
     answered.join().expect("no panic").expect("a connection")
@@ -83,7 +101,8 @@ fn import_between_compares_binary_values_as_digits_and_text_as_it_is() {
         let sets = (0..3).map(|number| Op::set(number.to_string(), vec![byte; 10_000]));
         _ = store.node.batch(Vec::from_iter(sets)).expect("a write");
         let digits = format!("{byte:02x}").repeat(10_000);
-        let lines = (0..3).map(|number| format!("{{\"key\":\"{number}\",\"valueHex\":\"{digits}\"}}\n"));
+        let lines =
+            (0..3).map(|number| format!("{{\"key\":\"{number}\",\"valueHex\":\"{digits}\"}}\n"));
         assert_eq!(bytes_for_lines(&store, lines) / 30_000, bytes_each);
     }
 }
@@ -98,7 +117,10 @@ fn an_endless_command_is_refused_before_its_end() {
     pipe.write_all(b"set before 1\nset endless ").expect("it reads");
     assert!((0..66).any(|_| pipe.write_all(mebibyte.as_bytes()).is_err()));
     let done = output_of(ctl);
-    assert!(done.status.code() == Some(2) && text(&done.stderr).contains("longer than"), "{done:?}");
+    assert!(
+        done.status.code() == Some(2) && text(&done.stderr).contains("longer than"),
+        "{done:?}"
+    );
     assert!(store.content().keys().eq(["before"]));
 }
 
@@ -106,8 +128,12 @@ fn an_endless_command_is_refused_before_its_end() {
 fn a_deletion_takes_large_values_in_several_steps() {
     let store = Store::start();
     for (keys, steps) in [(64, 1), (65, 2)] {
-        let set = |key: usize| store.node.set(format!("k/{key}"), vec![0; 1 << 20]).expect("a write");
+        let set =
+            |key: usize| store.node.set(format!("k/{key}"), vec![0; 1 << 20]).expect("a write");
         let last = (0..keys).map(|key| set(key).revision).max().expect("a key");
-        assert_eq!(store.ctl(&["delete", "--prefix", "k/"])[0], format!("ok {} {keys}\n", last + steps));
+        assert_eq!(
+            store.ctl(&["delete", "--prefix", "k/"])[0],
+            format!("ok {} {keys}\n", last + steps)
+        );
     }
 }

@@ -9,15 +9,18 @@ use std::thread;
 use super::Store;
 use crate::common::{run, text};
 
-const PLAIN: &str = "role:slave\r\nmaster_link_status:up\r\ndb0:keys=2,expires=0,avg_ttl=0,subexpiry=0\r\n";
+const PLAIN: &str =
+    "role:slave\r\nmaster_link_status:up\r\ndb0:keys=2,expires=0,avg_ttl=0,subexpiry=0\r\n";
 
-/// Starts a server with the string `a`, and a key `b` on a second page. `answer` gets `INFO` or `TYPE`, and whether `a` was read.
+/// Starts a server with the string `a`, and a key `b` on a second page. `answer` gets `INFO` or
+/// `TYPE`, and whether `a` was read.
 fn redis(answer: impl Fn(&str, bool) -> String + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("redis://{}", listener.local_addr().expect("an address"));
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let (mut lines, mut was_read) = (BufReader::new(&stream).lines().map_while(Result::ok), false);
+            let (mut lines, mut was_read) =
+                (BufReader::new(&stream).lines().map_while(Result::ok), false);
             while let Some(count) = lines.next().and_then(|line| line[1..].parse::<usize>().ok()) {
                 let words = Vec::from_iter(lines.by_ref().take(2 * count).skip(1).step_by(2));
                 let string = |text: String| format!("${}\r\n{text}\r\n", text.len());
@@ -51,13 +54,17 @@ fn a_redis_that_is_stale_or_cannot_be_copied_whole_needs_a_flag() {
         (PLAIN.replace("subexpiry=0", "subexpiry=1"), "string", "lose their TTLs", "--partial", 2),
         (PLAIN.to_owned() + "cluster_enabled:1\r\n", "string", "shard", "--partial", 2),
     ] {
-        let (url, other) = (with(info, kind), if flag == "--stale" { "--partial" } else { "--stale" });
+        let (url, other) =
+            (with(info, kind), if flag == "--stale" { "--partial" } else { "--stale" });
         for flags in [&[][..], &[other]] {
             let said = store.fails(&[&["import", &url][..], flags].concat(), 4);
             assert!(said.contains(why) && said.contains(flag), "{said}");
         }
         let [answer, _] = store.ctl(&["import", &url, flag]);
-        assert!(answer.ends_with(&format!(" {keys}\n")) && store.content().len() == keys, "{answer}");
+        assert!(
+            answer.ends_with(&format!(" {keys}\n")) && store.content().len() == keys,
+            "{answer}"
+        );
         store.clear();
     }
     let [answer, said] = store.ctl(&["import", &with(PLAIN.into(), "string")]);
@@ -91,14 +98,20 @@ fn files_of_etcd_and_consul_lose_only_locks_and_leased_keys_without_a_flag() {
         (r#"{"kvs":[{"key":"YQ=="}],"more":true}"#, Some("more keys")),
         (r#"[{"key":"a","flags":42,"value":""}]"#, Some("its flags")),
         (r#"{"kvs":[{"key":"YQ=="},{"key":"Yg==","lease":7}],"more":false}"#, None),
-        (r#"[{"key":"a","flags":0,"value":""},{"key":"b","flags":3304740253564472344,"value":""}]"#, None),
+        (
+            r#"[{"key":"a","flags":0,"value":""},{"key":"b","flags":3304740253564472344,"value":""}]"#,
+            None,
+        ),
     ] {
         fs::write(&file, content).expect("a file");
         if let Some(loss) = loss {
             assert!(store.fails(&["import", &file], 4).contains(loss), "{content}");
             assert!(store.ctl(&["import", &file, "--partial"])[1].contains(loss), "{content}");
         } else {
-            assert!(store.ctl(&["import", &file])[1].ends_with("\n1 key is left out\n"), "{content}");
+            assert!(
+                store.ctl(&["import", &file])[1].ends_with("\n1 key is left out\n"),
+                "{content}"
+            );
         }
         assert_eq!(store.content().len(), 1);
         store.clear();

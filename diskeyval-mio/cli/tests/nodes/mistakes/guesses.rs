@@ -43,7 +43,10 @@ fn json_with_an_escape_is_refused_and_other_backslashes_are_text() {
             let batch = json!([{"set": "k", "value": value}]);
             for line in [format!("batch {batch}"), json!(["set", "k", value]).to_string()] {
                 assert_eq!(piped(&dev, caller, &line).status.code(), Some(code), "{line}");
-                assert_eq!(text(&dev.ctl(&["get", "--raw", "k"]).stdout), if code == 0 { value } else { "" });
+                assert_eq!(
+                    text(&dev.ctl(&["get", "--raw", "k"]).stdout),
+                    if code == 0 { value } else { "" }
+                );
                 dev.ask(caller, &["delete", "k"]);
             }
         }
@@ -61,7 +64,9 @@ fn json_with_an_escape_is_refused_and_other_backslashes_are_text() {
 fn the_input_of_a_node_is_checked_in_the_same_way() {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));
     node.set("k", "v");
-    for line in ["set k w --ttl 60", r#"set "k" w"#, r#"batch [{"set":"k","value":"\\xff"}]"#, "add visits"] {
+    for line in
+        ["set k w --ttl 60", r#"set "k" w"#, r#"batch [{"set":"k","value":"\\xff"}]"#, "add visits"]
+    {
         assert!(node.ask(line).starts_with("error: "), "{line}");
     }
     assert_eq!(node.json("state"), json!({"k": "v"}));
@@ -72,8 +77,14 @@ fn the_input_of_a_node_is_checked_in_the_same_way() {
 #[test]
 fn the_control_socket_takes_what_ctl_has_checked_or_escaped() {
     let dir = Scratch::new();
-    let mut node =
-        Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    let mut node = Node::of(diskeyval().args([
+        "node",
+        "--alone",
+        "--proposal-timeout-ms",
+        "60s",
+        "--data",
+        dir.path(),
+    ]));
     node.set("k", "v");
     let socket = UnixStream::connect(dir.file("control.sock")).expect("it listens");
     let mut answers = BufReader::new(&socket).lines();
@@ -105,8 +116,9 @@ fn a_file_of_commands_fails_if_a_line_fails_or_is_not_run() {
     for (input, code) in [("keys k\nsett k w\n", 2), ("set k cut", 2), ("keys k\n", 0)] {
         // Nobody reads the answers.
         let (_, stdout) = std::io::pipe().expect("a pipe");
-        let mut child =
-            spawn(dev.command("ctl", &[]).stdin(Stdio::piped()).stdout(stdout).stderr(Stdio::null()));
+        let mut child = spawn(
+            dev.command("ctl", &[]).stdin(Stdio::piped()).stdout(stdout).stderr(Stdio::null()),
+        );
         child.stdin.take().expect("piped").write_all(input.as_bytes()).expect("it reads");
         assert_eq!(child.wait().expect("it ends").code(), Some(code), "{input}");
     }
@@ -129,10 +141,16 @@ fn a_ttl_for_a_key_that_is_gone_is_a_failure_and_cas_removes_one() {
 fn a_shell_finds_the_files_in_the_line_that_certs_prints() {
     let dir = Scratch::new();
     for (name, is_quoted) in [("it's my certs", true), ("plain", false)] {
-        let printed = text(&run(&["certs", "--dir", &dir.file(name), "n1", "--client", "web"]).stdout);
+        let printed =
+            text(&run(&["certs", "--dir", &dir.file(name), "n1", "--client", "web"]).stdout);
         let line = printed.lines().find(|line| line.contains("diskeyval client")).expect("a line");
-        let script = format!(r#"for word in {line}; do if test -f "$word"; then echo found; fi; done"#);
+        let script =
+            format!(r#"for word in {line}; do if test -f "$word"; then echo found; fi; done"#);
         let done = Command::new("sh").args(["-c", &script]).output().expect("it runs");
-        assert_eq!((text(&done.stdout), line.contains('\'')), ("found\n".repeat(3), is_quoted), "{line}");
+        assert_eq!(
+            (text(&done.stdout), line.contains('\'')),
+            ("found\n".repeat(3), is_quoted),
+            "{line}"
+        );
     }
 }

@@ -16,7 +16,9 @@ use crate::common::until;
 fn answering_thread(node: &Node) -> String {
     let (sender, names) = mpsc::channel();
     node.submit(Command::set("witness", "v")).on_complete_inline(move |_| {
-        sender.send(thread::current().name().unwrap_or_default().to_owned()).expect("the test still listens");
+        sender
+            .send(thread::current().name().unwrap_or_default().to_owned())
+            .expect("the test still listens");
     });
     names.recv_timeout(AGES).expect("an answer")
 }
@@ -66,7 +68,8 @@ fn a_node_ends_during_a_loan() {
 
 #[test]
 fn a_driver_that_runs_by_itself_lends_and_returns_when_the_last_handle_is_dropped() {
-    let (authority, config) = (Authority::new("test").expect("a CA"), Config::new("n1").expect("an id"));
+    let (authority, config) =
+        (Authority::new("test").expect("a CA"), Config::new("n1").expect("an id"));
     let issued = authority.issue_node(&config.node_id).expect("a certificate");
     let mut config =
         config.listen("127.0.0.1", 0).tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());

@@ -1,4 +1,5 @@
-//! Draws writes, deletions by prefix, snapshots and repeated undos, and compares each `undo` with all values that the keys have had.
+//! Draws writes, deletions by prefix, snapshots and repeated undos, and compares each `undo` with
+//! all values that the keys have had.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -6,8 +7,9 @@ use std::time::Duration;
 
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
-    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Op, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus,
+    Metrics, NodeId, Op, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View,
+    Watched,
 };
 use diskeyval_host::Lock;
 use diskeyval_host::command::{Awaited, Call, Operate};
@@ -36,8 +38,8 @@ enum Write {
 #[derive(Clone, Debug)]
 enum Action {
     Write(Write),
-    /// Programs write between the steps of the deletion: one list comes before each of its views, and one before and after each
-    /// of its batches.
+    /// Programs write between the steps of the deletion: one list comes before each of its views,
+    /// and one before and after each of its batches.
     DeletePrefix {
         saves_copy: bool,
         meanwhile: Vec<Vec<Write>>,
@@ -74,7 +76,8 @@ struct State {
     is_by_program: bool,
 }
 
-/// A node that notes each state of the keys, and lets programs write around the batches of a command.
+/// A node that notes each state of the keys, and lets programs write around the batches of a
+/// command.
 struct Observed<'n> {
     node: &'n Node,
     lease: &'n diskeyval_mio::Lease,
@@ -123,7 +126,9 @@ impl<'n> Observed<'n> {
             Write::SetWithTtl(key) => {
                 vec![Op::set(self.key(key), value("ttl")).expires(Duration::from_secs(3600))]
             }
-            Write::SetLeased(key) => vec![Op::set(self.key(key), value("leased")).expires(self.lease)],
+            Write::SetLeased(key) => {
+                vec![Op::set(self.key(key), value("leased")).expires(self.lease)]
+            }
             Write::Delete(key) => vec![Op::delete(self.key(key))],
             Write::Flood => vec![Op::set("flood", vec![0; 2 * HISTORY_BYTES]), Op::delete("flood")],
         };
@@ -150,7 +155,9 @@ impl<'n> Observed<'n> {
             if saves_copy { "" } else { "--no-copy" }
         ));
         self.meanwhile.take();
-        let ["ok", until, count] = answer.split(' ').collect::<Vec<_>>()[..] else { panic!("{answer}") };
+        let ["ok", until, count] = answer.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{answer}")
+        };
         (count != "0").then(|| Deletion {
             after,
             until: until.parse().expect("a number"),
@@ -170,16 +177,19 @@ impl<'n> Observed<'n> {
             let is_restored = is_in(&answer["restored"]) || is_in(&answer["restoredWithTtl"]);
             let is_listed = answer.as_object().is_none_or(|lists| lists.values().any(is_in));
             let now = self.states.borrow()[key].last().cloned().unwrap_or_default().value;
-            let context = format!("{name} after {after} until {until}: {states:?}, now {now:?}: {said}");
+            let context =
+                format!("{name} after {after} until {until}: {states:?}, now {now:?}: {said}");
             let is_in_range = |state: &State| after < state.since && state.since <= until;
             let last = states.last().expect("a state");
-            let deleted = states.windows(2).rfind(|pair| pair[1].value.is_none() && is_in_range(&pair[1]));
+            let deleted =
+                states.windows(2).rfind(|pair| pair[1].value.is_none() && is_in_range(&pair[1]));
             let Some([earlier, deletion]) = deleted else {
                 assert!(!is_restored && now == last.value, "{context}");
                 continue;
             };
             let is_last = deletion.since == last.since;
-            let has = |kind: &[u8]| earlier.value.as_ref().is_some_and(|value| value.starts_with(kind));
+            let has =
+                |kind: &[u8]| earlier.value.as_ref().is_some_and(|value| value.starts_with(kind));
             if is_restored {
                 assert!(is_last && now == earlier.value && !has(b"leased"), "{context}");
                 assert_eq!(is_in(&answer["restoredWithTtl"]), has(b"ttl"), "{context}");
@@ -188,11 +198,17 @@ impl<'n> Observed<'n> {
             assert!(now == last.value, "{context}");
             // A copy knows nothing of the keys that programs have deleted.
             assert!(
-                is_listed || now == earlier.value || deletion.is_by_program && answer["fromCopy"] == true,
+                is_listed
+                    || now == earlier.value
+                    || deletion.is_by_program && answer["fromCopy"] == true,
                 "{context}"
             );
-            let is_untouched = !states.iter().any(|state| state.is_by_program && is_in_range(state));
-            assert!(!(is_last && is_untouched && !has(b"leased") && answer.is_object()), "{context}");
+            let is_untouched =
+                !states.iter().any(|state| state.is_by_program && is_in_range(state));
+            assert!(
+                !(is_last && is_untouched && !has(b"leased") && answer.is_object()),
+                "{context}"
+            );
         }
         answer["fromCopy"] == true
     }
@@ -253,19 +269,22 @@ impl Operate for Observed<'_> {
 }
 
 fn start(dir: &Scratch) -> (Node, diskeyval_mio::Lease) {
-    let mut config = Config::new("n1").expect("a name").listen("127.0.0.1", 0).alone().persist(dir.path());
+    let mut config =
+        Config::new("n1").expect("a name").listen("127.0.0.1", 0).alone().persist(dir.path());
     (config.limits.history_bytes, config.proposal_timeout) = (HISTORY_BYTES, PATIENCE);
     let node = Node::start(config).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     let lease = node.lease(Duration::from_secs(86_400)).expect("it serves");
-    // The first deletion of a cluster has one more write, which would shift the steps between which programs write.
+    // The first deletion of a cluster has one more write, which would shift the steps between which
+    // programs write.
     let first = Observed::new(&node, &lease, "first/".into());
     first.write(Write::Set(0));
     first.delete_prefix(true, Vec::new());
     (node, lease)
 }
 
-/// The deletion checks that the first key is still absent. That check fails, and ends the batch before the other keys.
+/// The deletion checks that the first key is still absent. That check fails, and ends the batch
+/// before the other keys.
 #[test]
 fn a_key_that_goes_and_comes_during_a_deletion_keeps_no_other_from_being_restored() {
     let dir = Scratch::new();
@@ -273,7 +292,9 @@ fn a_key_that_goes_and_comes_during_a_deletion_keeps_no_other_from_being_restore
     let observed = Observed::new(&node, &lease, "p/".into());
     (0..KEYS).for_each(|key| observed.write(Write::Set(key)));
     let values = || {
-        Vec::from_iter(observed.states.borrow().iter().map(|states| states[states.len() - 1].value.clone()))
+        Vec::from_iter(
+            observed.states.borrow().iter().map(|states| states[states.len() - 1].value.clone()),
+        )
     };
     let before = values();
 
@@ -298,7 +319,10 @@ fn a_deleted_key_is_listed_although_its_last_value_had_a_lease() {
         let deletion = observed.delete_prefix(false, vec![vec![first, Write::Delete(0)]]);
         observed.write(Write::SetLeased(0));
         observed.write(Write::Delete(0));
-        assert!(!observed.undo(&deletion.expect("a key is deleted")), "the history has the deletion");
+        assert!(
+            !observed.undo(&deletion.expect("a key is deleted")),
+            "the history has the deletion"
+        );
     }
 }
 
@@ -312,7 +336,9 @@ fn a_key_that_a_program_deletes_during_a_deletion_stays_absent() {
         (0..2).for_each(|key| observed.write(Write::Set(key)));
         let mut meanwhile = vec![Vec::new(); views];
         meanwhile.push(vec![Write::Delete(0)]);
-        assert!(!observed.undo(&observed.delete_prefix(true, meanwhile).expect("a key is deleted")));
+        assert!(
+            !observed.undo(&observed.delete_prefix(true, meanwhile).expect("a key is deleted"))
+        );
         assert_eq!(
             [0, 1].map(|key| observed.view().get(observed.key(key).as_bytes()).is_some()),
             [false, true]
@@ -325,7 +351,8 @@ fn each_key_is_restored_exactly_or_listed() {
     let dir = Scratch::new();
     let (node, lease) = start(&dir);
     let (cases, sources) = (RefCell::new(0..), RefCell::new([false; 2]));
-    let mut runner = TestRunner::new(Cases { cases: 100, failure_persistence: None, ..Cases::default() });
+    let mut runner =
+        TestRunner::new(Cases { cases: 100, failure_persistence: None, ..Cases::default() });
     let ran = runner.run(&vec(action(), 10..30), |actions| {
         let prefix = format!("{}/", cases.borrow_mut().next().expect("a number"));
         let observed = Observed::new(&node, &lease, prefix);

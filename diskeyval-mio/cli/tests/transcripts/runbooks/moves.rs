@@ -11,7 +11,8 @@ use crate::common::{Node, diskeyval, ports, until};
 fn start_successors(fleet: &Fleet, own: [u16; 3], listed: &[u16]) -> Vec<Node> {
     let start = |which: usize| {
         let (data, host) = (fleet.data(3 + which), format!("store-{}", which + 1));
-        let options = ["--data", &data, "--host-name", &host, "--no-founding", "--allow-client", "web"];
+        let options =
+            ["--data", &data, "--host-name", &host, "--no-founding", "--allow-client", "web"];
         replica(&fleet.dir, listed, own[which], &options)
     };
     (0..3).map(start).collect()

@@ -23,7 +23,8 @@ struct Fleet {
 
 impl Fleet {
     fn start() -> Fleet {
-        let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports::<1>()[0] };
+        let mut fleet =
+            Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports::<1>()[0] };
         for wave in [0..3, 3..OBSERVER, OBSERVER..OBSERVER + 1] {
             wave.clone().for_each(|which| fleet.nodes.push(fleet.replica(diskeyval(), which, &[])));
             fleet.nodes[0].set("kept", "yes");
@@ -39,7 +40,8 @@ impl Fleet {
         let data = self.dir.file(&format!("data-{which}"));
         let redis = if which == 0 { self.redis } else { 0 };
         let options = format!(
-            "--host-name web-{} --redis 127.0.0.1:{redis} --allow-client reports --heartbeat-ms 200 --proposal-timeout-ms 20s",
+            "--host-name web-{} --redis 127.0.0.1:{redis} --allow-client reports --heartbeat-ms \
+             200 --proposal-timeout-ms 20s",
             which + 1
         );
         let options: Vec<&str> = options
@@ -64,14 +66,23 @@ impl Fleet {
     }
 
     fn scale_to(&mut self, count: usize) {
-        self.nodes.drain(count..).rev().for_each(|mut node| assert_eq!(node.ends_on(Signal::TERM), Some(0)));
+        self.nodes
+            .drain(count..)
+            .rev()
+            .for_each(|mut node| assert_eq!(node.ends_on(Signal::TERM), Some(0)));
     }
 
     fn client(&self, credentials: &[&str]) -> Command {
         let mut command = diskeyval();
         command
             .current_dir(self.dir.path())
-            .args(["client", "--name", "reports", "--connect", &format!("127.0.0.1:{}", self.ports[0])])
+            .args([
+                "client",
+                "--name",
+                "reports",
+                "--connect",
+                &format!("127.0.0.1:{}", self.ports[0]),
+            ])
             .args(credentials);
         command
     }
@@ -81,23 +92,27 @@ impl Fleet {
 fn requests_are_slow() {
     let mut fleet = Fleet::start();
     // The pattern is compared with each byte of each key.
-    let lines: String =
-        (0..500).map(|number| format!("{{\"key\":\"{number::>4000}\",\"value\":\"\"}}\n")).collect();
+    let lines: String = (0..500)
+        .map(|number| format!("{{\"key\":\"{number::>4000}\",\"value\":\"\"}}\n"))
+        .collect();
     fs::write(fleet.dir.file("keys"), lines).expect("a file");
     assert!(
         run(&["ctl", "--data", &fleet.dir.file("data-0"), "import", &fleet.dir.file("keys")])
             .status
             .success()
     );
-    // Not earlier: on a busy machine, the import can delay the quorum until the node disconnects its clients.
+    // Not earlier: on a busy machine, the import can delay the quorum until the node disconnects
+    // its clients.
     let mut report = connect(fleet.redis).expect("the port");
     assert_eq!(ask(&mut report, "CLIENT SETNAME report").expect("a reply"), "+OK");
     let mut pipelined = 1;
     until("the reader is among the slowest", || {
         // The last request of a pipeline waits for the others.
         pipelined *= 2;
-        std::io::Write::write_all(&mut report, &b"KEYS *:cart:*\r\n".repeat(pipelined)).expect("sent");
-        std::io::Read::read_exact(&mut report, &mut b"*0\r\n".repeat(pipelined)).expect("the replies");
+        std::io::Write::write_all(&mut report, &b"KEYS *:cart:*\r\n".repeat(pipelined))
+            .expect("sent");
+        std::io::Read::read_exact(&mut report, &mut b"*0\r\n".repeat(pipelined))
+            .expect("the replies");
         (0..8).any(|place| fleet.nodes[0].json("slow")[place]["command"] == "keys")
     });
     runbook("Requests are slow", &fleet.dir).follow_all();
@@ -116,7 +131,8 @@ fn a_holder_hangs() {
     let logged = fleet.nodes[0].error_with("has taken the lock");
     assert!(logged.contains("ctl{by=\"process ") && logged.contains("on web-11"), "{logged}");
 
-    let mut client = Node::of(&mut fleet.client(&["--secret-file", "secret", "--timeout-ms", "60s"]));
+    let mut client =
+        Node::of(&mut fleet.client(&["--secret-file", "secret", "--timeout-ms", "60s"]));
     let holder = client.json("locks")[0]["holder"].clone();
     assert!(
         holder["host"] == "web-2"
@@ -159,7 +175,8 @@ fn the_secret_has_leaked() {
         let answer = client.ask("add calls 1");
         assert!(answer.starts_with("ok ") && answer.ends_with(&format!(" {count}")), "{answer}");
     };
-    let secrets = |node: &mut Node| -> Value { node.json("status")["members"][0]["secrets"].clone() };
+    let secrets =
+        |node: &mut Node| -> Value { node.json("status")["members"][0]["secrets"].clone() };
     let mut runbook = runbook("The secret has leaked", &fleet.dir);
     for _ in 0..3 {
         let before = secrets(&mut fleet.nodes[0]);
@@ -176,8 +193,10 @@ fn the_secret_has_leaked() {
         is_served(&mut client);
     }
     until("the leaked secret is refused", || {
-        let thief =
-            fleet.client(&["--secret-file", "leaked", "set", "kept", "no"]).output().expect("it runs");
+        let thief = fleet
+            .client(&["--secret-file", "leaked", "set", "kept", "no"])
+            .output()
+            .expect("it runs");
         assert!(!thief.status.success());
         text(&thief.stdout).starts_with("refused: access denied; ")
     });

@@ -17,21 +17,22 @@ use super::fixture::Fixture;
 /// The number of connections that break.
 const BROKEN: u64 = 8;
 
-/// Begins a handshake, then closes and resets the connection before anything is read. A node that answers
-/// writes to a broken pipe.
+/// Begins a handshake, then closes and resets the connection before anything is read. A node that
+/// answers writes to a broken pipe.
 fn knock_and_be_gone(address: SocketAddr, policy: &Policy) {
-    let mut session = ClientConnection::new(policy.client_config(), server_name()).expect("a session");
+    let mut session =
+        ClientConnection::new(policy.client_config(), server_name()).expect("a session");
     let mut stream = TcpStream::connect(address).expect("connected");
     session.write_tls(&mut stream).expect("a hello");
     stream.shutdown(Shutdown::Write).expect("still connected");
     set_socket_linger(&stream, Some(Duration::ZERO)).expect("it resets when it closes");
 }
 
-/// Starts a node whose listener already has broken connections. If the process ends, the node has raised
-/// SIGPIPE. Call this in a separate process, since a signal affects the whole process.
+/// Starts a node whose listener already has broken connections. If the process ends, the node has
+/// raised SIGPIPE. Call this in a separate process, since a signal affects the whole process.
 pub fn break_connections(product: &impl Product) {
-    // Rust ignores SIGPIPE before `main`. From here on it ends this process, as in programs written in C or
-    // Python.
+    // Rust ignores SIGPIPE before `main`. From here on it ends this process, as in programs written
+    // in C or Python.
     signal_hook::flag::register_conditional_default(SIGPIPE, Arc::new(AtomicBool::new(true)))
         .expect("a handler");
 

@@ -1,4 +1,5 @@
-//! The nodes of one case, with their certificates and directories, and functions that wait for conditions.
+//! The nodes of one case, with their certificates and directories, and functions that wait for
+//! conditions.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,8 +10,8 @@ use std::time::{Duration, Instant};
 use diskeyval_core::host::store::Events;
 use diskeyval_core::host::{Blocking, RenewalError, Runtime, StartError};
 use diskeyval_core::{
-    ClientConfig, Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId, Obstacle, Refusal,
-    Standing, Tls,
+    ClientConfig, Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId,
+    Obstacle, Refusal, Standing, Tls,
 };
 use diskeyval_host::DevCluster;
 
@@ -58,8 +59,8 @@ impl<'p> Fixture<'p> {
         self.config(name).persist(&self.dir(name))
     }
 
-    /// Returns the configuration of a node that joins the cluster of `member`, the only node whose address it
-    /// has.
+    /// Returns the configuration of a node that joins the cluster of `member`, the only node whose
+    /// address it has.
     pub(super) fn joiner(&self, name: &str, member: &Node) -> Config {
         knowing(self.config(name), member).join()
     }
@@ -108,14 +109,15 @@ impl<'p> Fixture<'p> {
 
     // ---- Clusters ---------------------------------------------------------------------------------
 
-    /// Starts nodes that know each other, with configurations made by `adjust`, and waits until each is
-    /// admitted.
+    /// Starts nodes that know each other, with configurations made by `adjust`, and waits until
+    /// each is admitted.
     pub(super) async fn found(&self, names: &[&str], adjust: impl Fn(&str) -> Config) -> Vec<Node> {
         let listeners: Vec<TcpListener> = names.iter().map(|_| free()).collect();
         let ports: Vec<u16> = listeners.iter().map(port_of).collect();
         let started = names.iter().zip(listeners).map(|(name, listener)| {
             let others = names.iter().zip(&ports).filter(|(other, _)| *other != name);
-            let config = others.fold(adjust(name), |config, (other, port)| peer(config, other, *port));
+            let config =
+                others.fold(adjust(name), |config, (other, port)| peer(config, other, *port));
             self.start_on(listener, config)
         });
         let nodes: Vec<Node> = started.collect();
@@ -127,8 +129,10 @@ impl<'p> Fixture<'p> {
 
     /// Starts a development cluster of three nodes, with configurations made by `adjust`.
     pub(super) fn dev(&self, adjust: impl Fn(Config) -> Config) -> Cluster<'p> {
-        let DevCluster { nodes, client } = DevCluster::prepare(3, adjust).expect("ports and certificates");
-        let nodes = nodes.into_iter().map(|(listener, config)| self.start_on(listener, config)).collect();
+        let DevCluster { nodes, client } =
+            DevCluster::prepare(3, adjust).expect("ports and certificates");
+        let nodes =
+            nodes.into_iter().map(|(listener, config)| self.start_on(listener, config)).collect();
         Cluster { product: self.product, nodes, client }
     }
 
@@ -138,7 +142,11 @@ impl<'p> Fixture<'p> {
     }
 
     /// Starts nodes in memory, with adjusted options.
-    pub(super) async fn found_with(&self, names: &[&str], adjust: impl Fn(&mut Config)) -> Vec<Node> {
+    pub(super) async fn found_with(
+        &self,
+        names: &[&str],
+        adjust: impl Fn(&mut Config),
+    ) -> Vec<Node> {
         self.found(names, |name| {
             let mut config = self.config(name);
             adjust(&mut config);
@@ -287,12 +295,13 @@ pub(super) async fn end_all(nodes: &[Node]) {
     }
 }
 
-/// Waits until a node whose peers have all ended knows no leader, and cannot be elected by a vote that is
-/// still on its way.
+/// Waits until a node whose peers have all ended knows no leader, and cannot be elected by a vote
+/// that is still on its way.
 pub(super) async fn until_cut_off(node: &Node) {
     until("it is cut off and knows no leader", async || {
         let status = node.status().await.expect("it runs");
-        let has_link = status.members.iter().any(|member| member.linked && member.node_id != *node.id());
+        let has_link =
+            status.members.iter().any(|member| member.linked && member.node_id != *node.id());
         status.leader.is_none() && !has_link
     })
     .await;
@@ -321,7 +330,8 @@ pub(super) async fn wait_for_event(
     let end = Instant::now() + LONG_TIMEOUT;
     loop {
         let left = end.saturating_duration_since(Instant::now());
-        let notice = events.next_timeout(left).await.unwrap_or_else(|| panic!("in vain: it is told {what}"));
+        let notice =
+            events.next_timeout(left).await.unwrap_or_else(|| panic!("in vain: it is told {what}"));
         if notice.event().is_some_and(&mut is_wanted) {
             return;
         }

@@ -15,7 +15,11 @@ pub(super) struct Parcel {
 }
 
 fn fail_if_broken<S: Serializer>(is_broken: &bool, serializer: S) -> Result<S::Ok, S::Error> {
-    if *is_broken { Err(S::Error::custom("it is broken")) } else { serializer.serialize_bool(false) }
+    if *is_broken {
+        Err(S::Error::custom("it is broken"))
+    } else {
+        serializer.serialize_bool(false)
+    }
 }
 
 /// Saves the cases from naming the type at each call.

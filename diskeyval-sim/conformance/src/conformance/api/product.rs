@@ -25,8 +25,11 @@ pub trait Product: Sync {
     fn start(&self, listener: Option<TcpListener>, config: Config) -> Result<Node, StartError>;
 
     /// Calls `Node::with_driver`, or with a listener `Node::with_driver_on`.
-    fn with_driver(&self, listener: Option<TcpListener>, config: Config)
-    -> Result<(Node, Drive), StartError>;
+    fn with_driver(
+        &self,
+        listener: Option<TcpListener>,
+        config: Config,
+    ) -> Result<(Node, Drive), StartError>;
 
     /// Calls `Client::connect`.
     fn connect(&self, config: ClientConfig) -> Result<Client, StartError>;

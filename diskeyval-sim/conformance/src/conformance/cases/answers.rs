@@ -23,8 +23,12 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
             other => panic!("a write is answered by {other:?}"),
         };
         let absent = write(Ask::SetIfAbsent { key: key.clone(), value: "second".into() });
-        assert!(matches!(absent, Outcome::Mismatch { actual, .. } if actual == revision), "{absent:?}");
-        let equal = Ask::SetIfValue { key: key.clone(), expect: "first".into(), value: "third".into() };
+        assert!(
+            matches!(absent, Outcome::Mismatch { actual, .. } if actual == revision),
+            "{absent:?}"
+        );
+        let equal =
+            Ask::SetIfValue { key: key.clone(), expect: "first".into(), value: "third".into() };
         let Outcome::Swapped { revision } = write(equal) else { panic!("it had that value") };
         let at = Ask::SetIfRevision { key: key.clone(), expect: revision, value: "fourth".into() };
         assert!(matches!(write(at), Outcome::Swapped { .. }));
@@ -32,9 +36,18 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
             assert_eq!(cluster.value(reader, &key).as_deref(), Some("fourth"));
         }
         let lease = node.ask(Ask::GetByLease { key: key.clone() }, BUDGET);
-        assert!(matches!(&lease, Ok(Told::Read(Ok(Some(found)))) if found.value == "fourth"), "{lease:?}");
-        assert!(matches!(write(Ask::Delete { key: key.clone() }), Outcome::Deleted { found: true, .. }));
-        assert!(matches!(write(Ask::Delete { key: key.clone() }), Outcome::Deleted { found: false, .. }));
+        assert!(
+            matches!(&lease, Ok(Told::Read(Ok(Some(found)))) if found.value == "fourth"),
+            "{lease:?}"
+        );
+        assert!(matches!(
+            write(Ask::Delete { key: key.clone() }),
+            Outcome::Deleted { found: true, .. }
+        ));
+        assert!(matches!(
+            write(Ask::Delete { key: key.clone() }),
+            Outcome::Deleted { found: false, .. }
+        ));
         assert_eq!(cluster.value((which + 1) % 3, &key), None);
         // A node in memory writes no snapshot: the log is compacted at once.
         let snapshot = node.ask(Ask::Snapshot, BUDGET);
@@ -106,7 +119,8 @@ pub(super) fn a_quorum_is_lost(certificates: Certificates<'_>) {
     for &other in &others {
         cluster.kill(other);
     }
-    // Nothing arrives that could wake the node: it has to wake by itself, at the deadline of the engine.
+    // Nothing arrives that could wake the node: it has to wake by itself, at the deadline of the
+    // engine.
     let node = cluster.node(leader);
     let short = Duration::from_millis(300);
     let write = node.ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);

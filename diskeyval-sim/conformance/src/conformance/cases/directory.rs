@@ -72,7 +72,8 @@ pub(super) fn a_directory_is_lost(certificates: Certificates<'_>) {
 
 /// Returns the files of a directory that are not empty, with their content.
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
-    let entries = fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry"));
+    let entries =
+        fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry"));
     let named = entries.map(|entry| (entry.file_name().into_string().expect("text"), entry.path()));
     named
         .filter(|(name, _)| FileName::parse(name).is_some())
@@ -82,16 +83,19 @@ fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
 
 /// Returns the content of all quarantined files.
 fn set_aside(directory: &Path) -> Vec<Vec<u8>> {
-    let entries = fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let entries =
+        fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
     let is_aside = |path: &Path| {
-        path.is_file() && FileName::parse(&path.file_name().unwrap_or_default().to_string_lossy()).is_none()
+        path.is_file()
+            && FileName::parse(&path.file_name().unwrap_or_default().to_string_lossy()).is_none()
     };
     entries.filter(|path| is_aside(path)).map(|path| fs::read(path).expect("a file")).collect()
 }
 
 /// Returns a segment with data, of a node that does not run.
 fn a_segment(files: &BTreeMap<String, Vec<u8>>) -> &str {
-    let written = |name: &&String| name.starts_with("wal-") && files[*name].iter().any(|byte| *byte != 0);
+    let written =
+        |name: &&String| name.starts_with("wal-") && files[*name].iter().any(|byte| *byte != 0);
     files.keys().rfind(written).expect("a log")
 }
 
@@ -108,8 +112,8 @@ pub(super) fn a_file_is_missing(certificates: Certificates<'_>) {
     });
 }
 
-/// Checks that a damaged node recovers automatically if there is a majority without it, and that all its data
-/// is preserved.
+/// Checks that a damaged node recovers automatically if there is a majority without it, and that
+/// all its data is preserved.
 fn comes_back(certificates: Certificates<'_>, harm: fn(&Path, &str, Vec<u8>)) {
     let cluster = Cluster::start(certificates, &Plan::on_disk(3));
     let (leader, others) = cluster.split();
@@ -148,9 +152,16 @@ pub(super) fn what_is_nobodys_business(certificates: Certificates<'_>) {
     let cluster = Cluster::plan(certificates, &Plan::on_disk(1));
     let directory = cluster.directory(0);
     fs::create_dir_all(directory.join("folder")).expect("made");
-    // Windows and macOS ignore the case of names, so the capitals have a number that the log does not reach.
-    let names =
-        ["notes.txt", "wal-1", "WAL-0000000000000099", "snapshot-", "superblock.old", "folder/superblock"];
+    // Windows and macOS ignore the case of names, so the capitals have a number that the log does
+    // not reach.
+    let names = [
+        "notes.txt",
+        "wal-1",
+        "WAL-0000000000000099",
+        "snapshot-",
+        "superblock.old",
+        "folder/superblock",
+    ];
     for name in names {
         fs::write(directory.join(name), name).expect("written");
     }

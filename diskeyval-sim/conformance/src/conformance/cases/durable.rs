@@ -12,12 +12,14 @@ use crate::conformance::words::{Ask, Told};
 
 pub(super) fn killed_all_at_once(certificates: Certificates<'_>) {
     let cluster = Cluster::start(certificates, &Plan::on_disk(3));
-    let revisions: Vec<_> =
-        (0..30).map(|number| cluster.set(number % 3, &format!("k{number}"), &format!("v{number}"))).collect();
+    let revisions: Vec<_> = (0..30)
+        .map(|number| cluster.set(number % 3, &format!("k{number}"), &format!("v{number}")))
+        .collect();
     for _ in 0..2 {
         cluster.restart_all(Cluster::kill);
         for (number, revision) in revisions.iter().enumerate() {
-            let found = cluster.get((number + 1) % 3, &format!("k{number}")).expect("it was acknowledged");
+            let found =
+                cluster.get((number + 1) % 3, &format!("k{number}")).expect("it was acknowledged");
             assert_eq!((found.value, found.revision), (format!("v{number}"), *revision));
         }
     }
@@ -101,7 +103,11 @@ pub(super) fn files_come_and_go(certificates: Certificates<'_>) {
             let (cluster, value) = (&cluster, &value);
             scope.spawn(move || {
                 for number in 0..WRITES / 8 {
-                    cluster.set(leader, &format!("k{writer}-{}", number % 4), &format!("{number}-{value}"));
+                    cluster.set(
+                        leader,
+                        &format!("k{writer}-{}", number % 4),
+                        &format!("{number}-{value}"),
+                    );
                 }
             });
         }
@@ -110,7 +116,8 @@ pub(super) fn files_come_and_go(certificates: Certificates<'_>) {
     for which in 0..3 {
         until("a snapshot is durable, and what lies before it is given up", || {
             let files = own_files(&cluster.directory(which));
-            let snapshots = files.iter().filter(|(file, _)| matches!(file, FileName::Snapshot(_))).count();
+            let snapshots =
+                files.iter().filter(|(file, _)| matches!(file, FileName::Snapshot(_))).count();
             let all: u64 = files.iter().map(|(_, size)| size).sum();
             snapshots > 0 && all < (WRITES * SIZE) as u64 / 2
         });

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use diskeyval_core::{Member, MemberChange};
 
-use crate::conformance::cluster::{BUDGET, Certificates, Cluster, Plan, is_gone, member, name, until};
+use crate::conformance::cluster::{
+    BUDGET, Certificates, Cluster, Plan, is_gone, member, name, until,
+};
 use crate::conformance::load::{Load, Reins};
 use crate::conformance::remote;
 use crate::conformance::words::{Ask, Told};
@@ -58,7 +60,8 @@ pub(super) fn the_leader_stops(certificates: Certificates<'_>) {
     cluster.stop(former);
     let leader = cluster.leader_of(&others);
     assert_ne!(leader, former);
-    // The others need no timeout: the connection is closed gracefully, and another node leads at once.
+    // The others need no timeout: the connection is closed gracefully, and another node leads at
+    // once.
     cluster.set(others[0], "meanwhile", "1");
     assert_eq!(cluster.value(others[1], "meanwhile").as_deref(), Some("1"));
     cluster.run(former);

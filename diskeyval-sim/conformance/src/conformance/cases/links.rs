@@ -12,8 +12,8 @@ use crate::conformance::words::{Ask, Told, Trouble};
 use crate::processes::Passage;
 
 pub(super) fn torn_at_every_byte(certificates: Certificates<'_>) {
-    // Under Wine, each call on a socket goes through another process, and only a few thousand single bytes
-    // pass in a second.
+    // Under Wine, each call on a socket goes through another process, and only a few thousand
+    // single bytes pass in a second.
     const IS_SLOW: bool = cfg!(windows);
     let plan = Plan::in_memory(3).with(|config| {
         if IS_SLOW {
@@ -57,7 +57,8 @@ pub(super) fn cut_anywhere(certificates: Certificates<'_>) {
 
 pub(super) fn cut_again_and_again(certificates: Certificates<'_>) {
     let plan = Plan::in_memory(3).with(|config| {
-        // The end of a connection has to be reported: this timeout is too long to notice it by silence.
+        // The end of a connection has to be reported: this timeout is too long to notice it by
+        // silence.
         config.rpc_timeout = LONG_TIMEOUT * 2;
     });
     let cluster = Cluster::start(certificates, &plan);
@@ -90,12 +91,15 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
     let (former, others) = cluster.split();
     cluster.proxies.set(former, passage);
     let short = Duration::from_millis(500);
-    let alone = cluster.node(former).ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
+    let alone =
+        cluster.node(former).ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
     assert!(matches!(alone, Ok(Told::Written(Err(_)))), "{alone:?}");
     cluster.leader_of(&others);
     let revision = cluster.set(others[0], "meanwhile", "1");
     // It has noticed that it has no majority, and answers no read that may be stale.
-    until("the former leader gives up", || cluster.status(former)["leader"] != format!("node-{former}"));
+    until("the former leader gives up", || {
+        cluster.status(former)["leader"] != format!("node-{former}")
+    });
     let read = cluster.node(former).ask(Ask::Get { key: "meanwhile".into() }, short);
     assert!(matches!(read, Ok(Told::Read(Err(Trouble::Refused(_))))), "{read:?}");
     until("the others see that the link is down", || {
@@ -131,7 +135,8 @@ pub(super) fn nobody_listens(certificates: Certificates<'_>) {
     let mut cluster = Cluster::plan(certificates, &Plan::in_memory(3));
     // These addresses bypass the proxies, which would accept the connection.
     for config in &mut cluster.configs[..2] {
-        let third = config.peers.iter_mut().find(|peer| peer.node_id.as_str() == "node-2").expect("a peer");
+        let third =
+            config.peers.iter_mut().find(|peer| peer.node_id.as_str() == "node-2").expect("a peer");
         third.port = cluster.addresses[2].port();
         // Windows tries for about 2 s before it reports a refusal.
         config.rpc_timeout = Duration::from_secs(5);
@@ -143,7 +148,8 @@ pub(super) fn nobody_answers(certificates: Certificates<'_>) {
     let cluster = Cluster::plan(
         certificates,
         &Plan::in_memory(3).with(|config| {
-            // If the third node does not refuse the connection, the others wait for it ten times as long.
+            // If the third node does not refuse the connection, the others wait for it ten times as
+            // long.
             config.founding_grace = Duration::from_millis(50);
             config.rpc_timeout = Duration::from_millis(600);
         }),
@@ -152,8 +158,8 @@ pub(super) fn nobody_answers(certificates: Certificates<'_>) {
     two_of_three(&cluster, &DialError::Silent);
 }
 
-/// The third node starts later. The engine distinguishes the two cases: a node that refuses is down, but a
-/// silent one may be up.
+/// The third node starts later. The engine distinguishes the two cases: a node that refuses is
+/// down, but a silent one may be up.
 fn two_of_three(cluster: &Cluster, why: &DialError) {
     cluster.run(0);
     cluster.run(1);
@@ -187,7 +193,8 @@ pub(super) fn who_does_not_read(certificates: Certificates<'_>) {
     let (leader, others) = cluster.split();
     let (busy, held) = (others[0], others[1]);
     cluster.proxies.set(held, Passage::Held);
-    // More than all buffers on the way can hold: those of the engine, of two sockets each and of the proxy.
+    // More than all buffers on the way can hold: those of the engine, of two sockets each and of
+    // the proxy.
     let value = "x".repeat(32 << 10);
     for number in 0..512 {
         let which = if number % 2 == 0 { leader } else { busy };

@@ -16,8 +16,10 @@ pub(super) fn strangers(certificates: Certificates<'_>) {
     let cluster = Cluster::start(certificates, &plan);
     cluster.serves("before");
     // The first bytes of a handshake, followed by garbage.
-    let garbage: Vec<u8> = (0..2000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
-    let hello = [&[0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03][..], &garbage].concat();
+    let garbage: Vec<u8> =
+        (0..2000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
+    let hello = [&[0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03][..], &garbage]
+        .concat();
     let knock = |which: usize| {
         let stream = TcpStream::connect(cluster.addresses[which]).expect("it listens");
         stream.set_read_timeout(Some(LONG_TIMEOUT)).expect("a timeout");
@@ -51,7 +53,10 @@ pub(super) fn strangers(certificates: Certificates<'_>) {
         let timed_out = |error: &std::io::Error| {
             matches!(error.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut)
         };
-        assert!(!ended.is_err_and(|error| timed_out(&error)), "who never says a word is not kept for ever");
+        assert!(
+            !ended.is_err_and(|error| timed_out(&error)),
+            "who never says a word is not kept for ever"
+        );
     }
     cluster.serves("after");
 }
@@ -64,7 +69,9 @@ pub(super) fn another_authority(certificates: Certificates<'_>) {
     stranger.tls = others.into_iter().nth(2);
     cluster.run(0);
     cluster.run(1);
-    cluster.try_to_run(2, &stranger).unwrap_or_else(|why| panic!("its own certificate fits it: {why}"));
+    cluster
+        .try_to_run(2, &stranger)
+        .unwrap_or_else(|why| panic!("its own certificate fits it: {why}"));
     until("two of three serve", || (0..2).all(|which| cluster.standing(which) == "member"));
     cluster.set(0, "k", "v");
     until("all are told what is wrong", || {

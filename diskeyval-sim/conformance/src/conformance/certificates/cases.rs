@@ -57,8 +57,8 @@ const fn bad(
     Case { name, what, by, dials: Refused(why), dialled: Refused(why), make }
 }
 
-/// A valid certificate of another node. If its holder dials the node, the hello does not match; if the node
-/// dials, it reaches the wrong peer.
+/// A valid certificate of another node. If its holder dials the node, the hello does not match; if
+/// the node dials, it reaches the wrong peer.
 const fn other(
     name: &'static str,
     by: &'static str,

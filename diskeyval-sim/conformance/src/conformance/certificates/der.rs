@@ -65,7 +65,9 @@ pub(super) fn tlv(tag: u8, content: &[u8]) -> Vec<u8> {
     let zeros = length.iter().take_while(|byte| **byte == 0).count();
     let header = match content.len() {
         0..=127 => vec![tag, length[3]],
-        _ => [&[tag, 0x80 + 4 - u8::try_from(zeros).expect("at most 4")], &length[zeros..]].concat(),
+        _ => {
+            [&[tag, 0x80 + 4 - u8::try_from(zeros).expect("at most 4")], &length[zeros..]].concat()
+        }
     };
     [&header, content].concat()
 }

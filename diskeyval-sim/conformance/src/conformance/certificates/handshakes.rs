@@ -21,20 +21,20 @@ const MANY: usize = 1000;
 pub(super) const CASES: &[HandshakeCase] = &[
     HandshakeCase {
         name: "another-name-in-the-hello",
-        demand: "Each of 1000 random names that differ from the certificate is refused in a hello, and so is \
-                 a wrong name in a welcome.",
+        demand: "Each of 1000 random names that differ from the certificate is refused in a \
+                 hello, and so is a wrong name in a welcome.",
         run: another_name_in_the_hello,
     },
     HandshakeCase {
         name: "damaged-certificates",
-        demand: "Each of 1000 valid certificates with a few bytes changed, removed or duplicated is refused, \
-                 and the node continues.",
+        demand: "Each of 1000 valid certificates with a few bytes changed, removed or duplicated \
+                 is refused, and the node continues.",
         run: damaged_certificates,
     },
     HandshakeCase {
         name: "renewed-while-connected",
-        demand: "A peer connects with a new certificate and key while its old connection is open: the new \
-                 connection replaces the old one, which gets the reason.",
+        demand: "A peer connects with a new certificate and key while its old connection is open: \
+                 the new connection replaces the old one, which gets the reason.",
         run: renewed_while_connected,
     },
     HandshakeCase {
@@ -45,8 +45,8 @@ pub(super) const CASES: &[HandshakeCase] = &[
     },
     HandshakeCase {
         name: "a-removed-member",
-        demand: "A removed node still has a valid certificate, and learns that it was removed; a node that \
-                 was never a member learns that.",
+        demand: "A removed node still has a valid certificate, and learns that it was removed; a \
+                 node that was never a member learns that.",
         run: a_removed_member,
     },
 ];
@@ -56,7 +56,8 @@ struct Draw(u64);
 
 impl Draw {
     fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).expect("31 bits") % bound
     }
 }
@@ -84,14 +85,17 @@ fn another_name_in_the_hello(world: &World<'_>) {
             3 => "node-11".to_owned(),
             4 => "node-".to_owned(),
             5..100 => format!("node-{}", number + 2),
-            _ => (0..=draw.below(63)).map(|_| char::from(letters[draw.below(letters.len())])).collect(),
+            _ => (0..=draw.below(63))
+                .map(|_| char::from(letters[draw.below(letters.len())]))
+                .collect(),
         };
         // Reserved node ids are invalid, and no frame can contain one.
         if claimed == "client" || claimed == PEER || !tried.insert(claimed.clone()) {
             continue;
         }
         let hello = Hello { node: claimed.clone(), ..Hello::of(PEER, [name, PEER]) };
-        let end = Conversation::dial(subject.address, config.clone()).handshake_until(&hello, || false);
+        let end =
+            Conversation::dial(subject.address, config.clone()).handshake_until(&hello, || false);
         let expected = format!("its hello says {claimed}, its certificate does not");
         assert_eq!(end, Some(End::Goodbye(expected)), "number {number}");
     }
@@ -132,7 +136,8 @@ fn damaged_certificates(world: &World<'_>) {
         let end = Conversation::dial(subject.address, config).handshake_until(&hello, || false);
         assert!(matches!(end, Some(End::Alert(_))), "number {number}: {end:?}");
     }
-    let mut good = Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&by_uri))));
+    let mut good =
+        Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&by_uri))));
     assert_eq!(good.handshake_until(&hello, || subject.is_linked(PEER)), None);
     drop((good, listener));
     subject.stop();
@@ -162,8 +167,8 @@ fn renewed_while_connected(world: &World<'_>) {
     subject.stop();
 }
 
-/// Starts a cluster of two real nodes, and stops the second. Returns the remaining one, its hello, and the
-/// address of the other.
+/// Starts a cluster of two real nodes, and stops the second. Returns the remaining one, its hello,
+/// and the address of the other.
 fn with_stopped_peer(
     world: &World<'_>,
     name: &str,
@@ -192,20 +197,25 @@ fn two_clusters_of_one_authority(world: &World<'_>) {
     let name = "two-clusters-of-one-authority";
     let (subject, its, place) = with_stopped_peer(world, name, |_| {});
     let credentials = world.issuer.leaf(|_| {});
-    let ours = Hello { node: PEER.into(), incarnation: 79, boot: 80, seated: None, named: None, ..its };
+    let ours =
+        Hello { node: PEER.into(), incarnation: 79, boot: 80, seated: None, named: None, ..its };
     let by_name = Hello { cluster_name: "production".into(), ..ours.clone() };
     let by_id = Hello { cluster: Some(12345), ..ours.clone() };
-    for (hello, words) in
-        [(by_name, "it belongs to a cluster named \"production\""), (by_id, "they are separate clusters")]
-    {
+    for (hello, words) in [
+        (by_name, "it belongs to a cluster named \"production\""),
+        (by_id, "they are separate clusters"),
+    ] {
         let listener = TestListener::at(
             place,
             receive(world.issuer.server(&credentials), hello.clone(), Arc::default()),
         );
         subject.until("it is told", || {
             let status = subject.status();
-            let trouble =
-                status["members"].as_array().into_iter().flatten().find_map(|m| m["trouble"].as_str());
+            let trouble = status["members"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find_map(|m| m["trouble"].as_str());
             trouble.is_some_and(|why| why.contains(words))
         });
         assert!(!subject.is_linked(PEER));
@@ -216,7 +226,8 @@ fn two_clusters_of_one_authority(world: &World<'_>) {
         subject.check_inbound(Refused(words), end.as_ref());
     }
     // The cluster's name and id are no secrets.
-    let mut liar = Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
+    let mut liar =
+        Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
     let end = liar.handshake_until(&ours, || subject.is_linked(PEER));
     subject.check_inbound(Linked, end.as_ref());
     drop(liar);
@@ -231,8 +242,9 @@ fn a_removed_member(world: &World<'_>) {
         let answer = subject.node.ask(change, LONG_TIMEOUT);
         assert!(matches!(answer, Answer::MembersChanged(Ok(_))), "{answer:?}");
     });
-    let dial =
-        |credentials| Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
+    let dial = |credentials| {
+        Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))))
+    };
     let was = Hello {
         node: PEER.into(),
         incarnation: 79,

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{NodeId, Tls};
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
-    IsCa, KeyPair, KeyUsagePurpose, PublicKeyData, SanType, SignatureAlgorithm,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
+    SignatureAlgorithm,
 };
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;
@@ -146,7 +147,11 @@ impl Issuer {
     }
 
     /// Returns one for a key of which only the public half is known.
-    pub(super) fn for_key(&self, public: &impl PublicKeyData, secret: Arc<dyn SigningKey>) -> Credentials {
+    pub(super) fn for_key(
+        &self,
+        public: &impl PublicKeyData,
+        secret: Arc<dyn SigningKey>,
+    ) -> Credentials {
         let certificate = params_of(&[our_uri(PEER)], None).signed_by(public, &self.ours);
         Credentials { chain: vec![certificate.expect("a certificate").der().clone()], key: secret }
     }
@@ -202,14 +207,18 @@ fn root(name: &str) -> Ca {
     CertifiedIssuer::self_signed(authority(name), new_key()).expect("an authority")
 }
 
-pub(super) fn intermediate(name: &str, above: &Ca, change: impl FnOnce(&mut CertificateParams)) -> Ca {
+pub(super) fn intermediate(
+    name: &str,
+    above: &Ca,
+    change: impl FnOnce(&mut CertificateParams),
+) -> Ca {
     let mut params = authority(name);
     change(&mut params);
     CertifiedIssuer::signed_by(params, new_key(), above).expect("an authority")
 }
 
-/// Returns a certificate for an existing authority, signed by another one, so that there are several paths,
-/// and loops.
+/// Returns a certificate for an existing authority, signed by another one, so that there are
+/// several paths, and loops.
 pub(super) fn certified_again(of: &Ca, name: &str, by: &Ca) -> CertificateDer<'static> {
     authority(name).signed_by(of.key(), by).expect("a certificate").der().clone()
 }
@@ -248,5 +257,6 @@ pub(super) fn new_key() -> KeyPair {
 }
 
 pub(super) fn secret(key: &KeyPair) -> Arc<dyn SigningKey> {
-    any_supported_type(&PrivateKeyDer::try_from(key.serialize_der()).expect("PKCS#8")).expect("a key")
+    any_supported_type(&PrivateKeyDer::try_from(key.serialize_der()).expect("PKCS#8"))
+        .expect("a key")
 }

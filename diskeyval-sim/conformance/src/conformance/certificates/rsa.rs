@@ -1,6 +1,6 @@
-//! A minimal implementation of RSA, for keys that are too short for every library. A test of such a key needs
-//! a valid signature, or the refusal shows nothing. The same code signs with a key of sufficient length,
-//! which is accepted.
+//! A minimal implementation of RSA, for keys that are too short for every library. A test of such a
+//! key needs a valid signature, or the refusal shows nothing. The same code signs with a key of
+//! sufficient length, which is accepted.
 //!
 //! The keys are public, and are used only here.
 
@@ -146,7 +146,8 @@ fn double(number: &[u32], modulus: &[u32]) -> Vec<u32> {
 fn multiply(a: &[u32], b: &[u32], modulus: &[u32]) -> Vec<u32> {
     let low = |number: u64| (number & 0xffff_ffff) as u32;
     // The inverse of the lowest word, by Newton's method.
-    let inverse = (0..5).fold(1_u32, |x, _| x.wrapping_mul(2_u32.wrapping_sub(modulus[0].wrapping_mul(x))));
+    let inverse =
+        (0..5).fold(1_u32, |x, _| x.wrapping_mul(2_u32.wrapping_sub(modulus[0].wrapping_mul(x))));
     let size = modulus.len();
     let mut sum = vec![0_u32; size + 2];
     for word in a {

@@ -1,5 +1,5 @@
-//! TLS sessions that must fail or must not be used: old versions, resumption, early data, no certificate, or
-//! another protocol.
+//! TLS sessions that must fail or must not be used: old versions, resumption, early data, no
+//! certificate, or another protocol.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -22,37 +22,38 @@ use crate::processes::lock;
 pub(super) const CASES: &[HandshakeCase] = &[
     HandshakeCase {
         name: "no-certificate",
-        demand: "A client without a certificate is refused in the handshake, with the alert that one is \
-                 required.",
+        demand: "A client without a certificate is refused in the handshake, with the alert that \
+                 one is required.",
         run: no_certificate,
     },
     HandshakeCase {
         name: "tls-1.2",
-        demand: "A client with TLS 1.2 is refused with the alert `protocol_version`, and a connection to a \
-                 server with TLS 1.2 is closed.",
+        demand: "A client with TLS 1.2 is refused with the alert `protocol_version`, and a \
+                 connection to a server with TLS 1.2 is closed.",
         run: tls_12,
     },
     HandshakeCase {
         name: "not-tls",
-        demand: "A connection to a plain-text server is closed, and so is one from a plain-text client.",
+        demand: "A connection to a plain-text server is closed, and so is one from a plain-text \
+                 client.",
         run: not_tls,
     },
     HandshakeCase {
         name: "another-protocol",
-        demand: "A peer that offers another protocol in the handshake (ALPN), or none, is refused in both \
-                 directions, even with a valid certificate.",
+        demand: "A peer that offers another protocol in the handshake (ALPN), or none, is refused \
+                 in both directions, even with a valid certificate.",
         run: another_protocol,
     },
     HandshakeCase {
         name: "nothing-is-resumed",
-        demand: "A node neither issues nor uses session tickets: every connection has a complete handshake \
-                 with certificates.",
+        demand: "A node neither issues nor uses session tickets: every connection has a complete \
+                 handshake with certificates.",
         run: nothing_is_resumed,
     },
     HandshakeCase {
         name: "nothing-is-early",
-        demand: "What is sent before the handshake is done (0-RTT) is not taken, and does not spare a \
-                 handshake.",
+        demand: "What is sent before the handshake is done (0-RTT) is not taken, and does not \
+                 spare a handshake.",
         run: nothing_is_early,
     },
 ];
@@ -91,8 +92,8 @@ fn message_of_tls_12(kind: u8, body: &[u8]) -> Vec<u8> {
 }
 
 fn tls_12(world: &World<'_>) {
-    // Both hellos are written by hand, since rustls may be built without TLS 1.2. This one has the version, a
-    // random number, no session id, a cipher suite of TLS 1.2, and no compression.
+    // Both hellos are written by hand, since rustls may be built without TLS 1.2. This one has the
+    // version, a random number, no session id, a cipher suite of TLS 1.2, and no compression.
     let server_hello = [&[3, 3][..], &[7; 32], &[0], &[0xc0, 0x2b], &[0]].concat();
     let listener = TestListener::new(move |mut socket, is_over| {
         let _ = socket.read(&mut [0; 4096]);
@@ -109,7 +110,8 @@ fn tls_12(world: &World<'_>) {
         &[0, 23, 0, 0],                   // extended master secret
     ];
     let suites = with_length(&[0xc0, 0x2b, 0xc0, 0x2f]);
-    let body = [&[3, 3][..], &[7; 32], &[0], &suites, &[1, 0], &with_length(&extensions.concat())].concat();
+    let body = [&[3, 3][..], &[7; 32], &[0], &suites, &[1, 0], &with_length(&extensions.concat())]
+        .concat();
     let mut socket = TcpStream::connect(subject.address).expect("it listens");
     socket.write_all(&message_of_tls_12(CLIENT_HELLO, &body)).expect("the write succeeds");
     let mut received = Vec::new();
@@ -117,7 +119,10 @@ fn tls_12(world: &World<'_>) {
     let _ = socket.read_to_end(&mut received);
     let alert = u8::from(AlertDescription::ProtocolVersion);
     // 21 is the record of an alert, and 2 its level.
-    assert!(received.starts_with(&[21, 3]) && received.ends_with(&[2, alert]), "a fatal alert: {received:?}");
+    assert!(
+        received.starts_with(&[21, 3]) && received.ends_with(&[2, alert]),
+        "a fatal alert: {received:?}"
+    );
     subject.check_logged("does not speak TLS 1.3");
     drop(listener);
     subject.stop();
@@ -128,7 +133,9 @@ fn drain(socket: &mut TcpStream, is_over: &dyn Fn() -> bool) {
     let _ = socket.set_read_timeout(Some(std::time::Duration::from_millis(20)));
     let is_open = |got: std::io::Result<usize>| match got {
         Ok(length) => length > 0,
-        Err(error) => matches!(error.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut),
+        Err(error) => {
+            matches!(error.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut)
+        }
     };
     while !is_over() && is_open(socket.read(&mut [0; 4096])) {}
 }
@@ -150,7 +157,8 @@ fn not_tls(world: &World<'_>) {
 }
 
 fn another_protocol(world: &World<'_>) {
-    for (name, offered) in [("another-protocol", vec![b"h2".to_vec()]), ("no-protocol", Vec::new())] {
+    for (name, offered) in [("another-protocol", vec![b"h2".to_vec()]), ("no-protocol", Vec::new())]
+    {
         let credentials = world.issuer.leaf(|_| {});
         let hello = Hello::of(PEER, [name, PEER]);
         let mut served = world.issuer.server(&credentials);
@@ -225,7 +233,9 @@ fn nothing_is_resumed(world: &World<'_>) {
         let mut conversation = Conversation::dial(subject.address, config.clone());
         assert_eq!(conversation.handshake_until(&hello, || subject.is_linked(PEER)), None);
         assert_eq!(conversation.tls.handshake_kind(), Some(HandshakeKind::Full));
-        let rustls::Connection::Client(session) = &conversation.tls else { unreachable!("it has dialled") };
+        let rustls::Connection::Client(session) = &conversation.tls else {
+            unreachable!("it has dialled")
+        };
         assert_eq!(session.tls13_tickets_received(), 0, "the node has issued a ticket");
     }
     subject.stop();
@@ -262,17 +272,23 @@ fn nothing_is_early(world: &World<'_>) {
 
     let dial_with_early_data = |address| {
         let mut conversation = Conversation::dial(address, config.clone());
-        let rustls::Connection::Client(session) = &mut conversation.tls else { unreachable!("it dials") };
+        let rustls::Connection::Client(session) = &mut conversation.tls else {
+            unreachable!("it dials")
+        };
         let frame = Message::Other.to_frame();
-        session.early_data().expect("it has a ticket").write_all(&frame).expect("the write succeeds");
+        session
+            .early_data()
+            .expect("it has a ticket")
+            .write_all(&frame)
+            .expect("the write succeeds");
         conversation
     };
     let accepted = |conversation: &Conversation| match &conversation.tls {
         rustls::Connection::Client(session) => session.is_early_data_accepted(),
         rustls::Connection::Server(_) => unreachable!("it dials"),
     };
-    // The server that issued the tickets accepts early data. This shows that the node was really offered
-    // some.
+    // The server that issued the tickets accepts early data. This shows that the node was really
+    // offered some.
     let mut control = dial_with_early_data(ticket_server.address);
     subject.until("it is resumed", || {
         let _ = control.next_message();

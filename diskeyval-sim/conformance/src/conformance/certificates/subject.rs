@@ -32,7 +32,8 @@ pub(super) struct Subject {
 }
 
 impl Subject {
-    /// Starts a node with this name in a cluster of two, whose other member is [`PEER`], at this address.
+    /// Starts a node with this name in a cluster of two, whose other member is [`PEER`], at this
+    /// address.
     pub(super) fn start(world: &World<'_>, name: &str, peer: SocketAddr) -> Subject {
         Subject::start_at(world, name, free_address(), (PEER, peer))
     }
@@ -50,7 +51,8 @@ impl Subject {
         config.advertise = Address::new("127.0.0.1", 1).ok();
         // No case depends on this timeout.
         config.rpc_timeout = Duration::from_secs(60);
-        let node = (world.start)(config).unwrap_or_else(|why| panic!("{name} does not start: {why}"));
+        let node =
+            (world.start)(config).unwrap_or_else(|why| panic!("{name} does not start: {why}"));
         Subject { name: name.to_owned(), address, node, log: world.log }
     }
 
@@ -67,7 +69,11 @@ impl Subject {
 
     fn of_member(&self, id: &str) -> Value {
         let status = self.status();
-        let found = status["members"].as_array().into_iter().flatten().find(|member| member["nodeId"] == id);
+        let found = status["members"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|member| member["nodeId"] == id);
         found.cloned().unwrap_or_default()
     }
 
@@ -79,8 +85,8 @@ impl Subject {
         until(&format!("{}: {what}", self.name), holds);
     }
 
-    /// Checks the result of dialling [`PEER`], at the first attempt. If it fails, the status must give the
-    /// reason.
+    /// Checks the result of dialling [`PEER`], at the first attempt. If it fails, the status must
+    /// give the reason.
     pub(super) fn check_outbound(&self, verdict: Verdict) {
         let mut found = Value::Null;
         self.until("something comes of dialling", || {
@@ -89,22 +95,29 @@ impl Subject {
         });
         match (verdict, found["trouble"].as_str()) {
             (Verdict::Linked, None) => {}
-            (Verdict::Refused(words) | Verdict::CutOff(words), Some(why)) if why.contains(words) => {}
-            (verdict, Some(why)) => panic!("it is wanted to be {verdict:?}, and the status says: {why}"),
+            (Verdict::Refused(words) | Verdict::CutOff(words), Some(why))
+                if why.contains(words) => {}
+            (verdict, Some(why)) => {
+                panic!("it is wanted to be {verdict:?}, and the status says: {why}")
+            }
             (verdict, None) => panic!("it is let in, and wanted to be {verdict:?}"),
         }
     }
 
-    /// Checks the result for a peer that has dialled. A refusal is sent as an alert or a goodbye, and logged
-    /// with its reason.
+    /// Checks the result for a peer that has dialled. A refusal is sent as an alert or a goodbye,
+    /// and logged with its reason.
     pub(super) fn check_inbound(&self, verdict: Verdict, end: Option<&End>) {
         match (verdict, end) {
             (Verdict::Linked, None) => {}
             (Verdict::Refused(words), Some(End::Goodbye(why))) if why.contains(words) => {}
-            (Verdict::Refused(words), Some(End::Alert(_))) | (Verdict::CutOff(words), Some(End::HungUp)) => {
+            (Verdict::Refused(words), Some(End::Alert(_)))
+            | (Verdict::CutOff(words), Some(End::HungUp)) => {
                 self.check_logged(words);
             }
-            _ => panic!("it is wanted to be {verdict:?}, and its end was {end:?}: {:?}", log::of(&self.name)),
+            _ => panic!(
+                "it is wanted to be {verdict:?}, and its end was {end:?}: {:?}",
+                log::of(&self.name)
+            ),
         }
     }
 

@@ -1,6 +1,6 @@
-//! The few messages of the protocol that a test peer needs, as [the manual](https://docs.rs/diskeyval-core)
-//! describes them (`docs/internals/wire-format.md`). The suite deliberately does not use the definitions of the
-//! core.
+//! The few messages of the protocol that a test peer needs, as [the
+//! manual](https://docs.rs/diskeyval-core) describes them (`docs/internals/wire-format.md`). The
+//! suite deliberately does not use the definitions of the core.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -31,12 +31,13 @@ pub(super) struct Hello {
 }
 
 impl Hello {
-    /// Returns the hello of a node that was started with these initial members, and has no contact with any
-    /// yet.
+    /// Returns the hello of a node that was started with these initial members, and has no contact
+    /// with any yet.
     pub(super) fn of(node: &str, members: [&str; 2]) -> Hello {
         let mut members = members;
         members.sort_unstable();
-        let listed: Vec<u8> = members.iter().flat_map(|id| [id.as_bytes(), &[0]].concat()).collect();
+        let listed: Vec<u8> =
+            members.iter().flat_map(|id| [id.as_bytes(), &[0]].concat()).collect();
         Hello {
             versions: (VERSION, VERSION),
             cluster_name: "diskeyval".into(),

@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use diskeyval_core::tls::server_name;
 use rustls::{
-    AlertDescription, ClientConfig, ClientConnection, Connection, Error, ServerConfig, ServerConnection,
+    AlertDescription, ClientConfig, ClientConnection, Connection, Error, ServerConfig,
+    ServerConnection,
 };
 
 use super::talk::{Hello, Message};
@@ -105,8 +106,13 @@ impl Conversation {
         Ok(is_open)
     }
 
-    /// Does a complete handshake like a node, until the connection ends or `is_done` returns `true`.
-    pub(super) fn handshake_until(&mut self, hello: &Hello, is_done: impl Fn() -> bool) -> Option<End> {
+    /// Does a complete handshake like a node, until the connection ends or `is_done` returns
+    /// `true`.
+    pub(super) fn handshake_until(
+        &mut self,
+        hello: &Hello,
+        is_done: impl Fn() -> bool,
+    ) -> Option<End> {
         let end = Instant::now() + LONG_TIMEOUT;
         while !is_done() {
             assert!(Instant::now() < end, "nothing comes of it");
@@ -153,7 +159,9 @@ pub(super) struct TestListener {
 
 impl TestListener {
     /// Calls `each` for one connection after the other. Its second argument says when to end.
-    pub(super) fn new(each: impl Fn(TcpStream, &dyn Fn() -> bool) + Send + 'static) -> TestListener {
+    pub(super) fn new(
+        each: impl Fn(TcpStream, &dyn Fn() -> bool) + Send + 'static,
+    ) -> TestListener {
         TestListener::at(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), each)
     }
 
@@ -201,7 +209,10 @@ impl Drop for TestListener {
         let _ = TcpStream::connect(self.address);
         if let Some(thread) = self.thread.take() {
             let panicked = thread.join().is_err();
-            assert!(!panicked || thread::panicking(), "who was dialled did not understand the node");
+            assert!(
+                !panicked || thread::panicking(),
+                "who was dialled did not understand the node"
+            );
         }
     }
 }

@@ -13,7 +13,8 @@ fn there_are_enough_of_both_kinds() {
         .collect();
     let handshakes: usize = HANDSHAKES.iter().map(|handshakes| handshakes.len()).sum();
     assert_eq!(names.len(), cases::all().count() + handshakes, "no two have one name");
-    let is_good = |case: &&cases::Case| (case.dials, case.dialled) == (Verdict::Linked, Verdict::Linked);
+    let is_good =
+        |case: &&cases::Case| (case.dials, case.dialled) == (Verdict::Linked, Verdict::Linked);
     let good = cases::all().filter(is_good).count();
     assert!(good >= 8 && cases::all().count() - good >= 60, "{good} are let in");
 }

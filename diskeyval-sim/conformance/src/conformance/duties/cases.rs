@@ -48,9 +48,14 @@ pub(super) fn volume_is_measured(start: Start<'_>) {
 fn pair(start: Start<'_>) -> [Running; 2] {
     let ports = [(); 2].map(|()| free_address().port());
     let config = |(own, other): (usize, usize)| {
-        let config =
-            Config::new(&format!("n{own}")).expect("a good name").listen("127.0.0.1", ports[own]).bootstrap();
-        config.peer(&format!("n{other}"), "127.0.0.1", ports[other]).expect("a good peer").secret(SECRET)
+        let config = Config::new(&format!("n{own}"))
+            .expect("a good name")
+            .listen("127.0.0.1", ports[own])
+            .bootstrap();
+        config
+            .peer(&format!("n{other}"), "127.0.0.1", ports[other])
+            .expect("a good peer")
+            .secret(SECRET)
     };
     [(0, 1), (1, 0)].map(config).map(start).map(Running::serving)
 }
@@ -59,7 +64,10 @@ pub(super) fn lock_is_lost(start: Start<'_>) {
     let [holder, other] = pair(start);
     let lock = wait(holder.handle.lock("job", Duration::from_secs(2))).expect("it is free");
     other.node.stop();
-    assert!(wait(lock.lease().wait_lost(PATIENCE)), "no majority is left, and the lock still counts as held");
+    assert!(
+        wait(lock.lease().wait_lost(PATIENCE)),
+        "no majority is left, and the lock still counts as held"
+    );
 }
 
 pub(super) fn watch_follows(start: Start<'_>) {
@@ -74,10 +82,15 @@ pub(super) fn watch_follows(start: Start<'_>) {
 fn issue() -> (Tls, Policy) {
     let authority = Authority::new("duties").expect("a CA");
     let [own, peer] = ["n1", "peer"].map(|name| {
-        let issued = authority.issue_node(&NodeId::new(name).expect("a good name")).expect("a certificate");
+        let issued =
+            authority.issue_node(&NodeId::new(name).expect("a good name")).expect("a certificate");
         Tls { cert: issued.cert_pem, key: issued.key_pem, ca: authority.cert_pem().to_owned() }
     });
-    (own, Policy::from_pem(&peer, &NodeId::new("peer").expect("a good name")).expect("good certificates"))
+    (
+        own,
+        Policy::from_pem(&peer, &NodeId::new("peer").expect("a good name"))
+            .expect("good certificates"),
+    )
 }
 
 pub(super) fn connect(port: u16) -> TcpStream {
@@ -88,7 +101,8 @@ pub(super) fn connect(port: u16) -> TcpStream {
 
 /// Waits until the node closes a connection. Returns `false` if it does not.
 pub(super) fn is_closed(socket: &mut TcpStream) -> bool {
-    let timed_out = |error: io::Error| matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut);
+    let timed_out =
+        |error: io::Error| matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut);
     !socket.read_to_end(&mut Vec::new()).is_err_and(timed_out)
 }
 
@@ -99,15 +113,16 @@ fn dial(peer: &Policy, port: u16) -> StreamOwned<ClientConnection, TcpStream> {
     )
 }
 
-/// Returns `true` if the handshake succeeds: only then does the engine get the garbage, and close the session properly.
+/// Returns `true` if the handshake succeeds: only then does the engine get the garbage, and close
+/// the session properly.
 fn reaches_the_engine(mut stream: StreamOwned<ClientConnection, TcpStream>) -> bool {
     stream.write_all(&[0xff; 64]).and_then(|()| stream.read_to_end(&mut Vec::new())).is_ok()
 }
 
 pub(super) fn certificate_files_are_renewed(start: Start<'_>) {
     let scratch = tempfile::tempdir().expect("a directory");
-    let paths =
-        ["cert", "key", "ca"].map(|name| scratch.path().join(name).to_str().expect("text").to_owned());
+    let paths = ["cert", "key", "ca"]
+        .map(|name| scratch.path().join(name).to_str().expect("text").to_owned());
     let write = |Tls { cert, key, ca }| {
         for (path, text) in paths.iter().zip([cert, key, ca]) {
             fs::write(path, text).expect("written");
@@ -129,8 +144,10 @@ pub(super) fn certificate_files_are_renewed(start: Start<'_>) {
 
 pub(super) fn begun_handshakes_survive_a_flood(start: Start<'_>) {
     let ((own, peer), port) = (issue(), free_address().port());
-    let mut config =
-        Config::new("n1").expect("a good name").listen("127.0.0.1", port).tls(&own.cert, &own.key, &own.ca);
+    let mut config = Config::new("n1")
+        .expect("a good name")
+        .listen("127.0.0.1", port)
+        .tls(&own.cert, &own.key, &own.ca);
     config.limits.max_strangers = 4;
     config.rpc_timeout = 2 * PATIENCE;
     let _running = start(config).serving();
@@ -150,7 +167,9 @@ pub(super) fn ports_close(start: Start<'_>) {
     config.monitor = Some(monitor.to_string().parse().expect("an address"));
     let running = start(config).serving();
     let (mut socket, mut answer) = (connect(monitor.port()), String::new());
-    socket.write_all(b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").expect("sent");
+    socket
+        .write_all(b"GET /ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        .expect("sent");
     socket.read_to_string(&mut answer).expect("an answer");
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     running.node.stop();

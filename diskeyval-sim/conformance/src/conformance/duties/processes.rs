@@ -1,4 +1,5 @@
-//! The cases that concern a whole process: signals, and the limit of file descriptors. This program starts again to run their node.
+//! The cases that concern a whole process: signals, and the limit of file descriptors. This program
+//! starts again to run their node.
 
 use std::env;
 use std::fs::File;
@@ -33,8 +34,11 @@ pub(super) fn serve_as_child(start: Start<'_>) -> Option<ExitCode> {
     let role = env::var(ROLE).ok()?;
     let (config, requests) = requests::<Config, ()>().expect("a case has started this process");
     if role == SCARCE {
-        setrlimit(Resource::Nofile, Rlimit { current: Some(FILE_LIMIT), ..getrlimit(Resource::Nofile) })
-            .expect("a lower limit");
+        setrlimit(
+            Resource::Nofile,
+            Rlimit { current: Some(FILE_LIMIT), ..getrlimit(Resource::Nofile) },
+        )
+        .expect("a lower limit");
     }
     let running = start(config);
     let _signals = running.handle.end_on_signals().expect("signals can be handled");
@@ -57,8 +61,9 @@ pub(super) fn serve_as_child(start: Start<'_>) -> Option<ExitCode> {
 fn spawn(role: &str, config: &Config) -> (Child, Receiver<Option<String>>) {
     let (sender, reports) = mpsc::channel();
     let mut program = Command::new(env::current_exe().expect("this program"));
-    let child = Child::start(program.env(ROLE, role), config, move |report| drop(sender.send(report)))
-        .expect("a process");
+    let child =
+        Child::start(program.env(ROLE, role), config, move |report| drop(sender.send(report)))
+            .expect("a process");
     assert_eq!(reports.recv_timeout(PATIENCE), Ok(Some("started".into())));
     (child, reports)
 }

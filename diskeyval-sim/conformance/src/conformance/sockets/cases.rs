@@ -9,7 +9,9 @@ use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, DialError};
 
 use super::Connections;
-use super::rig::{Ca, LONG_TIMEOUT, Raw, Rig, connect, id, pair, pattern, strangers, until, with_raw};
+use super::rig::{
+    Ca, LONG_TIMEOUT, Raw, Rig, connect, id, pair, pattern, strangers, until, with_raw,
+};
 
 pub fn bytes_are_transferred_in_both_directions_and_counted<C: Connections>() {
     let ca = Ca::new();
@@ -92,8 +94,8 @@ pub fn a_slow_reader_gets_only_what_sockets_buffer_and_later_everything<C: Conne
     assert!(stuck_at < sent.len(), "the sockets hold everything, and the test shows nothing");
     let mut got = Vec::new();
     until([&mut rig], "all has arrived", |[rig]| {
-        // The engine must be told about every byte that was drained, even while there is always more to send.
-        // Otherwise it would regard the connection as stalled.
+        // The engine must be told about every byte that was drained, even while there is always
+        // more to send. Otherwise it would regard the connection as stalled.
         assert!(
             rig.drained() + (1 << 20) > got.len(),
             "{} arrived, {} are reported",
@@ -141,7 +143,8 @@ pub fn invalid_connections_are_closed_without_affecting_others<C: Connections>()
         };
         ends.iter_mut().all(over) && b.net.strangers() == 0
     });
-    // A connection is released at once if the other side has closed it, too, and otherwise after a moment.
+    // A connection is released at once if the other side has closed it, too, and otherwise after a
+    // moment.
     drop(ends);
     until([&mut a, &mut b], "all are forgotten", |[_, b]| b.net.count() == 1);
 
@@ -170,8 +173,9 @@ pub fn the_oldest_unauthenticated_connection_is_closed_if_there_are_too_many<C: 
         })
         .collect();
     until([&mut rig], "the oldest is cut off", |[_]| matches!(silent[0].read(&mut [0; 10]), Ok(0)));
-    let would_block =
-        |tcp: &mut TcpStream| tcp.read(&mut [0; 10]).expect_err("still open").kind() == ErrorKind::WouldBlock;
+    let would_block = |tcp: &mut TcpStream| {
+        tcp.read(&mut [0; 10]).expect_err("still open").kind() == ErrorKind::WouldBlock
+    };
     assert!(silent[1..].iter_mut().all(would_block));
     // An authenticated connection does not count.
     let mut raw = Raw::connect(&ca, rig.port);

@@ -1,5 +1,6 @@
-//! The policy for handshakes that the adapters of this project share. It is no part of `socket_tests!`, since
-//! adapters that were written against earlier releases have policies of their own.
+//! The policy for handshakes that the adapters of this project share. It is no part of
+//! `socket_tests!`, since adapters that were written against earlier releases have policies of
+//! their own.
 
 use std::io::Read;
 
@@ -19,7 +20,9 @@ pub fn handshakes_that_have_begun_come_first<C: Connections>() {
     let mut silent = connect(rig.port);
     until([&mut rig], "both are accepted", |[rig]| rig.net.strangers() == 2);
     let _stalled = begin(&mut rig);
-    until([&mut rig], "the silent one is cut off", |[_]| matches!(silent.read(&mut [0; 10]), Ok(0)));
+    until([&mut rig], "the silent one is cut off", |[_]| {
+        matches!(silent.read(&mut [0; 10]), Ok(0))
+    });
     oldest.shake_hands(&mut rig);
     until([&mut rig], "the oldest is open", |[rig]| rig.opened().is_some());
 
@@ -27,6 +30,8 @@ pub fn handshakes_that_have_begun_come_first<C: Connections>() {
     let _also_stalled = begin(&mut rig);
     let mut member = Rig::<C>::new(&ca, "b");
     member.dial("127.0.0.1", rig.port, LONG_TIMEOUT);
-    until([&mut member, &mut rig], "the member has a link", |[member, _]| member.opened().is_some());
+    until([&mut member, &mut rig], "the member has a link", |[member, _]| {
+        member.opened().is_some()
+    });
     assert!(rig.net.strangers() <= 2);
 }

@@ -25,7 +25,8 @@ impl Ca {
 
     pub(super) fn policy(&self, node: &str) -> Policy {
         let issued = self.0.issue_node(&id(node)).expect("a certificate");
-        let tls = Tls { cert: issued.cert_pem, key: issued.key_pem, ca: self.0.cert_pem().to_owned() };
+        let tls =
+            Tls { cert: issued.cert_pem, key: issued.key_pem, ca: self.0.cert_pem().to_owned() };
         Policy::from_pem(&tls, &id(node)).expect("good certificates")
     }
 }
@@ -62,7 +63,8 @@ impl<C: Connections> Rig<C> {
         handshake: Duration,
         limits: &Limits,
     ) -> Rig<C> {
-        // The cases run side by side, and need more than the 256 descriptors that macOS gives a process.
+        // The cases run side by side, and need more than the 256 descriptors that macOS gives a
+        // process.
         diskeyval_core::host::raise_file_limit();
         let port = listener.local_addr().expect("bound").port();
         let net = C::new(listener, id(node), &ca.policy(node), handshake, limits);
@@ -114,7 +116,10 @@ impl<C: Connections> Rig<C> {
     }
 
     pub(super) fn drained(&self) -> usize {
-        self.told.iter().map(|input| if let Input::Drained { bytes, .. } = input { *bytes } else { 0 }).sum()
+        self.told
+            .iter()
+            .map(|input| if let Input::Drained { bytes, .. } = input { *bytes } else { 0 })
+            .sum()
     }
 }
 
@@ -137,8 +142,8 @@ pub(super) fn until<C: Connections, const N: usize>(
     }
 }
 
-/// Returns two rigs with an open connection: the dialler, the acceptor, and the number of the connection on
-/// either side.
+/// Returns two rigs with an open connection: the dialler, the acceptor, and the number of the
+/// connection on either side.
 pub(super) fn pair<C: Connections>(ca: &Ca) -> (Rig<C>, Rig<C>, ConnId, ConnId) {
     let (mut a, mut b) = (Rig::new(ca, "a"), Rig::new(ca, "b"));
     a.dial("127.0.0.1", b.port, LONG_TIMEOUT);
@@ -215,7 +220,9 @@ pub(super) fn connect(port: u16) -> TcpStream {
 
 /// Returns bytes that show when some are lost, duplicated or swapped.
 pub(super) fn pattern(len: usize) -> Vec<u8> {
-    (0..len).map(|at| u8::try_from((at.wrapping_mul(2_654_435_761) >> 7) & 0xff).expect("a byte")).collect()
+    (0..len)
+        .map(|at| u8::try_from((at.wrapping_mul(2_654_435_761) >> 7) & 0xff).expect("a byte"))
+        .collect()
 }
 
 /// Returns limits with this many unauthenticated connections.

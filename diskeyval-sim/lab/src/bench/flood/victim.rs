@@ -63,7 +63,8 @@ impl Victim {
     /// Returns the id and certificate of a member that is not the leader.
     pub(super) fn stolen(&self) -> (String, Tls) {
         let others = self.configs.iter().filter(|config| config.node_id != *self.leader.id());
-        let mut tls = others.filter_map(|config| Some((config.node_id.to_string(), config.tls.clone()?)));
+        let mut tls =
+            others.filter_map(|config| Some((config.node_id.to_string(), config.tls.clone()?)));
         tls.next_back().expect("a cluster of three has certificates")
     }
 
@@ -77,8 +78,8 @@ impl Victim {
         self.leader.metrics()
     }
 
-    /// Writes at this rate for `span`, and until `meanwhile` has ended. The duration of a write starts when
-    /// it was due, so that a delay also counts for the writes that wait for it.
+    /// Writes at this rate for `span`, and until `meanwhile` has ended. The duration of a write
+    /// starts when it was due, so that a delay also counts for the writes that wait for it.
     pub(super) fn write<T: Send>(
         &self,
         per_second: u32,
@@ -105,7 +106,8 @@ impl Victim {
                     let _ = ended.send(end.map(drop));
                 });
                 if look <= Instant::now() {
-                    (largest, look) = (largest.zip(resident()).map(|(a, b)| a.max(b)), Instant::now() + LOOK);
+                    (largest, look) =
+                        (largest.zip(resident()).map(|(a, b)| a.max(b)), Instant::now() + LOOK);
                 }
             }
             other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))

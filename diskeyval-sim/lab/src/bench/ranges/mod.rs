@@ -18,11 +18,11 @@ use super::taken::Taken;
 
 /// Measure scans, watches, backups, counts and appends
 ///
-/// All nodes of a cluster are in this process, over loopback and mutual TLS, and keep their data in memory. Two cases are
-/// measured by turns in the same cluster, and compared.
+/// All nodes of a cluster are in this process, over loopback and mutual TLS, and keep their data in
+/// memory. Two cases are measured by turns in the same cluster, and compared.
 ///
-/// Scans: 100,000 keys are read, by pages of `scan` and by `range` of a view, and from a `BTreeMap` with the same keys. The read
-/// barrier is measured alone, and subtracted.
+/// Scans: 100,000 keys are read, by pages of `scan` and by `range` of a view, and from a `BTreeMap`
+/// with the same keys. The read barrier is measured alone, and subtracted.
 ///
 /// Watches: writes to 100,000 keys, without watches, and while 1,000 threads watch one key each.
 ///
@@ -30,8 +30,9 @@ use super::taken::Taken;
 ///
 /// Counts: batches of 1,000 `check_count` over a thousand keys, and over a million.
 ///
-/// Appends: threads that call `set` with new keys, `append`, a transaction that only adds to one counter, and a transaction that
-/// reads and sets a key of its own. Calls of a function beyond the first count as conflicts.
+/// Appends: threads that call `set` with new keys, `append`, a transaction that only adds to one
+/// counter, and a transaction that reads and sets a key of its own. Calls of a function beyond the
+/// first count as conflicts.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -122,7 +123,9 @@ pub(super) fn run(args: &RangesArgs) -> Result<(), Failure> {
                 What::Scans => scans::measure(leader, round).map_err(failed)?,
                 What::Watches | What::Backups => writes::measure(what, args, leader, round)?,
                 What::Counts => transactions::measure_counts(leader, round).map_err(failed)?,
-                What::Appends => transactions::measure_appends(args, leader, round).map_err(failed)?,
+                What::Appends => {
+                    transactions::measure_appends(args, leader, round).map_err(failed)?
+                }
             };
             taken.add(rows)?;
         }

@@ -37,7 +37,9 @@ pub(super) fn measure(node: &Node, round: u16) -> Result<Vec<Row>, Error> {
         };
         take(MAP, &|| Ok(map.iter().map(size).sum()))?;
         take(BARRIER, &|| Ok(node.view_with(Read::Linearizable)?.len()))?;
-        take(RANGE, &|| Ok(node.view_with(Read::Linearizable)?.range(&KeyRange::all()).map(size).sum()))?;
+        take(RANGE, &|| {
+            Ok(node.view_with(Read::Linearizable)?.range(&KeyRange::all()).map(size).sum())
+        })?;
         take(PAGES, &|| {
             let (mut next, mut sum) = (Some(Scan::from(KeyRange::all())), 0);
             while let Some(scan) = next {

@@ -44,9 +44,15 @@ pub(super) fn compare_counts(taken: &Taken) -> Vec<Row> {
     comparison("million/thousand", "time-ratio", "x", ratio).into_iter().collect()
 }
 
-pub(super) fn measure_appends(args: &RangesArgs, node: &Node, round: u16) -> Result<Vec<Row>, Error> {
+pub(super) fn measure_appends(
+    args: &RangesArgs,
+    node: &Node,
+    round: u16,
+) -> Result<Vec<Row>, Error> {
     let value = value(VALUE);
-    let rate = |case, counted: Counted| Row::ours(case, "ops", "1/s", round, Some(counted.ops_per_second()));
+    let rate = |case, counted: Counted| {
+        Row::ours(case, "ops", "1/s", round, Some(counted.ops_per_second()))
+    };
     // Like appends, these writes add a key each.
     let numbers = AtomicU64::new(u64::from(round) << 32);
     let set = |_| node.set(key(numbers.fetch_add(1, Ordering::Relaxed)), value.clone()).map(drop);
@@ -89,7 +95,10 @@ pub(super) fn compare_appends(taken: &Taken) -> Vec<Row> {
 }
 
 /// Lets each of several threads make one call after the other.
-fn call(args: &RangesArgs, once: impl Fn(u16) -> Result<(), Error> + Sync) -> Result<Counted, Error> {
+fn call(
+    args: &RangesArgs,
+    once: impl Fn(u16) -> Result<(), Error> + Sync,
+) -> Result<Counted, Error> {
     let span = Span::of(args.seconds, WARM_UP);
     let repeat = |caller| {
         let mut ended = Vec::new();
@@ -101,7 +110,8 @@ fn call(args: &RangesArgs, once: impl Fn(u16) -> Result<(), Error> + Sync) -> Re
         Ok::<_, Error>(ended)
     };
     thread::scope(|scope| {
-        let threads: Vec<_> = (0..args.in_flight).map(|caller| scope.spawn(move || repeat(caller))).collect();
+        let threads: Vec<_> =
+            (0..args.in_flight).map(|caller| scope.spawn(move || repeat(caller))).collect();
         let mut ended = Vec::new();
         for thread in threads {
             ended.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);

@@ -19,11 +19,21 @@ const WATCHED: u64 = 1_000;
 /// The stack of a thread that only watches.
 const STACK: usize = 64 << 10;
 
-pub(super) fn measure(what: What, args: &RangesArgs, leader: &Node, round: u16) -> Result<Vec<Row>, Failure> {
+pub(super) fn measure(
+    what: What,
+    args: &RangesArgs,
+    leader: &Node,
+    round: u16,
+) -> Result<Vec<Row>, Failure> {
     let write = || {
         let span = Span::of(args.seconds, WARM_UP);
-        let load =
-            Load { to: To::Node(leader.clone()), op: Op::Put, keys: what.keys(), value: value(VALUE), span };
+        let load = Load {
+            to: To::Node(leader.clone()),
+            op: Op::Put,
+            keys: what.keys(),
+            value: value(VALUE),
+            span,
+        };
         load.run(By::Calls, args.in_flight.into())
     };
     let quiet = write().map_err(failed)?;
@@ -60,9 +70,11 @@ fn watched<T>(node: &Node, load: impl FnOnce() -> Result<T, Error>) -> Result<T,
     thread::scope(|scope| {
         let watch = |number| {
             let mut watcher = node.watch(KeyRange::one(key(number))).map_err(failed)?;
-            let watching = move || while watcher.next().is_some() && !is_over.load(Ordering::Relaxed) {};
+            let watching =
+                move || while watcher.next().is_some() && !is_over.load(Ordering::Relaxed) {};
             let started = thread::Builder::new().stack_size(STACK).spawn_scoped(scope, watching);
-            let cannot = |error| Failure::failed(format!("cannot start {WATCHED} threads: {error}"));
+            let cannot =
+                |error| Failure::failed(format!("cannot start {WATCHED} threads: {error}"));
             started.map(drop).map_err(cannot)
         };
         let done = (0..WATCHED).try_for_each(watch).and_then(|()| load().map_err(failed));
@@ -105,8 +117,10 @@ pub(super) fn compared(what: What, taken: &Taken) -> Vec<Row> {
     let both = |metric| taken.both(&with, &without, metric);
     let ratio = both("ops").map(|(with, without)| with / without);
     let longer = both("longest").map(|(with, without)| with - without);
-    let rows =
-        [comparison(&cases, "ops-ratio", "x", ratio), comparison(&cases, "longest-more", "ms", longer)];
+    let rows = [
+        comparison(&cases, "ops-ratio", "x", ratio),
+        comparison(&cases, "longest-more", "ms", longer),
+    ];
     rows.into_iter().flatten().collect()
 }
 

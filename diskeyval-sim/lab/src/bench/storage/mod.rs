@@ -1,6 +1,7 @@
 //! `bench storage`: measures how fast a node restarts, and what a snapshot costs during writes.
 //!
-//! Each measurement is a separate process, since the largest memory use is only known for a whole process.
+//! Each measurement is a separate process, since the largest memory use is only known for a whole
+//! process.
 
 mod child;
 mod recovery;
@@ -21,13 +22,14 @@ use super::taken::Taken;
 
 /// Measure restarts and snapshots of durable nodes
 ///
-/// Recovery: restarts a node whose directory has a snapshot of --keys keys and a log with a quarter as many writes after
-/// it. The results are the times until all of it was read (open) and until the first write succeeded (serving). The
-/// files are in the page cache.
+/// Recovery: restarts a node whose directory has a snapshot of --keys keys and a log with a quarter
+/// as many writes after it. The results are the times until all of it was read (open) and until the
+/// first write succeeded (serving). The files are in the page cache.
 ///
-/// Snapshots: a cluster of --nodes nodes in one process, over loopback and mutual TLS, has --keys keys. Then --in-flight
-/// writes to random keys are in progress for --seconds. In alternation, every node writes a snapshot during that time
-/// (storage-snapshot), or none does (storage-quiet). Each measurement has a new process and a new cluster.
+/// Snapshots: a cluster of --nodes nodes in one process, over loopback and mutual TLS, has --keys
+/// keys. Then --in-flight writes to random keys are in progress for --seconds. In alternation,
+/// every node writes a snapshot during that time (storage-snapshot), or none does (storage-quiet).
+/// Each measurement has a new process and a new cluster.
 ///
 /// Keys have 16 bytes, values 100. All files below --data are deleted afterwards.
 #[derive(Debug, clap::Args)]
@@ -65,7 +67,12 @@ pub(crate) struct StorageArgs {
     seconds: Duration,
 
     /// What to measure
-    #[arg(long, value_name = "WHAT,…", value_delimiter = ',', default_value = "recovery,snapshots")]
+    #[arg(
+        long,
+        value_name = "WHAT,…",
+        value_delimiter = ',',
+        default_value = "recovery,snapshots"
+    )]
     what: Vec<What>,
 
     /// Print each result as a JSON object on its own line, and the table on stderr
@@ -134,9 +141,17 @@ pub(super) fn run(args: &StorageArgs) -> Result<(), Failure> {
     }
     if args.what.contains(&What::Snapshots) {
         for round in 0..args.rounds {
-            progress(format_args!("round {} of {}: writes without a snapshot", round + 1, args.rounds));
+            progress(format_args!(
+                "round {} of {}: writes without a snapshot",
+                round + 1,
+                args.rounds
+            ));
             taken.add(Child::new(Part::Quiet, args, &below(&parent)?).run(round)?)?;
-            progress(format_args!("round {} of {}: writes with a snapshot", round + 1, args.rounds));
+            progress(format_args!(
+                "round {} of {}: writes with a snapshot",
+                round + 1,
+                args.rounds
+            ));
             taken.add(Child::new(Part::Snapshot, args, &below(&parent)?).run(round)?)?;
         }
     }
@@ -151,7 +166,8 @@ fn compared(taken: &Taken) -> Vec<Row> {
     let gap = both("longest-gap").map(|(with, without)| with - without);
     let ratio = |metric| both(metric).map(|(with, without)| with / without);
     let case = "storage-snapshot/storage-quiet";
-    let row = |metric, unit, value: Option<f64>| value.map(|v| Row::ours(case, metric, unit, 0, Some(v)));
+    let row =
+        |metric, unit, value: Option<f64>| value.map(|v| Row::ours(case, metric, unit, 0, Some(v)));
     let rows = [
         row("longest-gap-more", "ms", gap),
         row("ops-ratio", "x", ratio("ops")),
@@ -169,11 +185,15 @@ mod tests {
     fn what_a_snapshot_costs_is_the_distance_of_the_medians() {
         let mut taken = Taken::default();
         for (round, quiet, snapshot) in [(0, 5.0, 9.0), (1, 6.0, 40.0), (2, 7.0, 10.0)] {
-            let row = |part: Part, value| Row::ours(part.case(), "longest-gap", "ms", round, Some(value));
+            let row =
+                |part: Part, value| Row::ours(part.case(), "longest-gap", "ms", round, Some(value));
             taken.add(vec![row(Part::Quiet, quiet), row(Part::Snapshot, snapshot)]).expect("kept");
         }
         let compared = compared(&taken);
         assert_eq!(compared.len(), 1, "nothing else was measured");
-        assert_eq!((compared[0].metric.as_str(), compared[0].value), ("longest-gap-more", Some(4.0)));
+        assert_eq!(
+            (compared[0].metric.as_str(), compared[0].value),
+            ("longest-gap-more", Some(4.0))
+        );
     }
 }

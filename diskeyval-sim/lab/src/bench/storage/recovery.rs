@@ -90,7 +90,8 @@ pub(super) fn recover(data: &Path, keys: u64) -> Result<Vec<Row>, Failure> {
     let entries = status.last_index.0 - status.released_index.0;
     let (memory, reads) = (peak(), node.metrics().persistence_loads);
     node.end();
-    let row = |metric: &str, unit: &str, value| Row::ours(Part::Recover.case(), metric, unit, 0, value);
+    let row =
+        |metric: &str, unit: &str, value| Row::ours(Part::Recover.case(), metric, unit, 0, value);
     let millis = |span: Duration| Some(span.as_secs_f64() * 1e3);
     Ok(vec![
         row("open", "ms", millis(open)),

@@ -49,9 +49,11 @@ pub(super) fn run(part: Part, args: &StorageArgs, data: &Path) -> Result<Vec<Row
     let writers = if part == Part::Snapshot { cluster.nodes() } else { &[] };
     let (counted, ends) = thread::scope(|scope| {
         let snapshot = |node: &Node| node.snapshot().map(|_| Instant::now());
-        let writers: Vec<_> = writers.iter().map(|node| scope.spawn(move || snapshot(node))).collect();
+        let writers: Vec<_> =
+            writers.iter().map(|node| scope.spawn(move || snapshot(node))).collect();
         let counted = load.run(By::Calls, args.in_flight.into());
-        let ends = writers.into_iter().map(|writer| writer.join().expect("a snapshot does not panic"));
+        let ends =
+            writers.into_iter().map(|writer| writer.join().expect("a snapshot does not panic"));
         (counted, ends.collect::<Result<Vec<Instant>, Error>>())
     });
     let durable_after = ends.map_err(failed)?.into_iter().max().map(|end| end - span.begin);
@@ -60,12 +62,16 @@ pub(super) fn run(part: Part, args: &StorageArgs, data: &Path) -> Result<Vec<Row
     let cost = Cost::of(cluster.nodes(), leader, &before, PAYLOAD);
     let memory = peak();
     if durable_after.is_some_and(|after| after > args.seconds) {
-        return Err(Failure::failed("the snapshots took longer than the measurement: use more --seconds"));
+        return Err(Failure::failed(
+            "the snapshots took longer than the measurement: use more --seconds",
+        ));
     }
-    let written: u64 = counters(cluster.nodes()).iter().map(|metrics| metrics.snapshots_taken).sum();
+    let written: u64 =
+        counters(cluster.nodes()).iter().map(|metrics| metrics.snapshots_taken).sum();
     if written > writers.len() as u64 {
         return Err(Failure::failed(
-            "a node wrote a snapshot by itself during the measurement: use fewer --seconds or --keys, or a larger disk",
+            "a node wrote a snapshot by itself during the measurement: use fewer --seconds or \
+             --keys, or a larger disk",
         ));
     }
     cluster.end();

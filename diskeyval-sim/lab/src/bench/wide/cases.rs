@@ -26,7 +26,9 @@ pub(super) static GROUPS: &[Group] = &[
     of_api("binary-keys", 3000, |run| {
         keys(run, |number| [&b"k/"[..], &scatter(number).to_be_bytes()].concat(), 7)
     }),
-    of_api("long-keys", 500, |run| keys(run, |number| format!("k/{:/>900}", scatter(number)).into(), 30)),
+    of_api("long-keys", 500, |run| {
+        keys(run, |number| format!("k/{:/>900}", scatter(number)).into(), 30)
+    }),
     of_api("large-values", 7, |run| keys(run, |number| key(999 - number).into(), 300_000)),
     of_api("counters", 2000, counters),
     of_api("transactions", 50, transactions),
@@ -90,7 +92,9 @@ fn keys(run: &mut Run, key: fn(usize) -> Vec<u8>, value_len: usize) -> Outcome {
     run.time("set each", async |store| {
         pipeline(n, |i| store.submit(Command::set(key(i), value.clone()))).await
     })?;
-    run.time("get each", async |store| pipeline(n, |i| store.submit_get(key(i), Read::Linearizable)).await)?;
+    run.time("get each", async |store| {
+        pipeline(n, |i| store.submit_get(key(i), Read::Linearizable)).await
+    })?;
     run.time("expire each", async |store| {
         pipeline(n, |i| store.submit_batch(Op::expire(key(i), HOUR))).await
     })?;
@@ -113,8 +117,12 @@ fn keys(run: &mut Run, key: fn(usize) -> Vec<u8>, value_len: usize) -> Outcome {
 
 fn counters(run: &mut Run) -> Outcome {
     let n = run.n;
-    run.time("add to one key", async |store| pipeline(n, |_| store.submit_batch(Op::add("n", 1))).await)?;
-    run.time("add to each key", async |store| pipeline(n, |i| store.submit_batch(Op::add(key(i), 1))).await)?;
+    run.time("add to one key", async |store| {
+        pipeline(n, |_| store.submit_batch(Op::add("n", 1))).await
+    })?;
+    run.time("add to each key", async |store| {
+        pipeline(n, |i| store.submit_batch(Op::add(key(i), 1))).await
+    })?;
     run.time("append to one feed", async |store| {
         pipeline(n, |_| store.submit_batch(Op::append("f/", "v"))).await
     })?;
@@ -123,9 +131,12 @@ fn counters(run: &mut Run) -> Outcome {
     })?;
     let within_limit =
         |i| [Op::check_count(KeyRange::prefix("s/"), 0..=n as u64), Op::set(format!("s/{i}"), "")];
-    run.time("set within a count", async |store| pipeline(n, |i| store.submit_batch(within_limit(i))).await)?;
+    run.time("set within a count", async |store| {
+        pipeline(n, |i| store.submit_batch(within_limit(i))).await
+    })?;
     run.each("N / 10 pops from the feed", n / 10, async |store, _| {
-        let first = store.scan(Scan::from(KeyRange::prefix("f/")).limit(1), Read::Linearizable).await?;
+        let first =
+            store.scan(Scan::from(KeyRange::prefix("f/")).limit(1), Read::Linearizable).await?;
         Ok(store.delete(first.pairs.first().ok_or("the feed is empty")?.0.clone()).await?)
     })?;
     run.command("command: 10 history", 10, "history n", "{")?;
@@ -146,9 +157,13 @@ fn transactions(run: &mut Run) -> Outcome {
         Ok(())
     })?;
     times("20 with a range of N", 20, &|tx| tx.range(all()).map(|_| tx.set("sum", "1")))?;
-    times("5 with N get, each awaited", 5, &|tx| (0..n).try_for_each(|i| tx.get(key(i)).map(drop)))?;
+    times("5 with N get, each awaited", 5, &|tx| {
+        (0..n).try_for_each(|i| tx.get(key(i)).map(drop))
+    })?;
     times("5 with 20 N get, all at once", 5, &|tx| {
-        Vec::from_iter((0..20 * n).map(|i| tx.get(key(i)))).into_iter().try_for_each(|found| found.map(drop))
+        Vec::from_iter((0..20 * n).map(|i| tx.get(key(i))))
+            .into_iter()
+            .try_for_each(|found| found.map(drop))
     })?;
     times("5 with 2 N count, all at once", 5, &|tx| {
         let counts = Vec::from_iter((0..2 * n).map(|i| tx.count(KeyRange::prefix(key(i)))));
@@ -168,7 +183,9 @@ fn transactions(run: &mut Run) -> Outcome {
 
 fn locks(run: &mut Run) -> Outcome {
     let n = run.n;
-    run.each("lock and unlock", n, async |store, _| Ok(store.lock("one", HOUR).await?.unlock().await?))?;
+    run.each("lock and unlock", n, async |store, _| {
+        Ok(store.lock("one", HOUR).await?.unlock().await?)
+    })?;
     run.together("N threads wait for one lock", async |store| {
         Ok(store.lock("one", HOUR).await?.unlock().await?)
     })?;
@@ -181,7 +198,8 @@ fn locks(run: &mut Run) -> Outcome {
     run.each("unlock them", 3 * n, async |_, _| Ok(held.pop().ok_or("no lock")?.unlock().await?))?;
     run.time("5 N keys of one lease, and its end", async |store| {
         let lease = store.lease(HOUR).await?;
-        pipeline(5 * n, |i| store.submit_batch(Op::set(format!("l/{i}"), "v").expires(lease.id()))).await?;
+        pipeline(5 * n, |i| store.submit_batch(Op::set(format!("l/{i}"), "v").expires(lease.id())))
+            .await?;
         Ok(lease.revoke().await?)
     })
 }
@@ -197,10 +215,13 @@ fn watches(run: &mut Run) -> Outcome {
         watcher.try_next();
         Ok(watcher)
     };
-    let mut each =
-        run.each("watch N keys", n, async |store, i| waiting(store, KeyRange::one(key(i)).into()).await)?;
+    let mut each = run.each("watch N keys", n, async |store, i| {
+        waiting(store, KeyRange::one(key(i)).into()).await
+    })?;
     let position = each[0].position();
-    run.time("3000 set beside them", async |store| write(store, 3000, |i| format!("other/{i}")).await)?;
+    run.time("3000 set beside them", async |store| {
+        write(store, 3000, |i| format!("other/{i}")).await
+    })?;
     run.each("set and receive each", n, async |store, i| {
         store.set(key(i), "v").await?;
         receive(&mut each[i], 1).await
@@ -209,20 +230,26 @@ fn watches(run: &mut Run) -> Outcome {
         waiting(store, KeyRange::prefix("b/").into()).await
     })?;
     run.time("a batch of 100, received by all", async |store| {
-        let _ = store.batch(Vec::from_iter((0..100).map(|i| Op::set(format!("b/{i}"), "v")))).await?;
+        let _ =
+            store.batch(Vec::from_iter((0..100).map(|i| Op::set(format!("b/{i}"), "v")))).await?;
         for watcher in &mut same {
             receive(watcher, 100).await?;
         }
         Ok(())
     })?;
     run.each("N watches resume from before all that", n, async |store, i| {
-        receive(&mut store.watch(Watch::from(KeyRange::one(key(i))).after(position)).await?, 1).await
+        receive(&mut store.watch(Watch::from(KeyRange::one(key(i))).after(position)).await?, 1)
+            .await
     })?;
-    let mirrors = run.each("mirror N keys", n, async |store, i| Ok(store.mirror(key(i)).await?))?;
-    run.time("3000 set beside them", async |store| write(store, 3000, |i| format!("other/{i}")).await)?;
+    let mirrors =
+        run.each("mirror N keys", n, async |store, i| Ok(store.mirror(key(i)).await?))?;
+    run.time("3000 set beside them", async |store| {
+        write(store, 3000, |i| format!("other/{i}")).await
+    })?;
     drop((each, same, mirrors));
     run.time("20 N set with a mirror and a watch", async |store| {
-        let (mut mirror, mut watcher) = (store.mirror("m/").await?, store.watch_prefix("m/").await?);
+        let (mut mirror, mut watcher) =
+            (store.mirror("m/").await?, store.watch_prefix("m/").await?);
         write(store, 20 * n, |i| format!("m/{i}")).await?;
         while mirror.view().len() < 20 * n {
             mirror.changed().await?;
@@ -236,12 +263,16 @@ fn refusals(run: &mut Run) -> Outcome {
         if let Err(Error::Refused(_)) = result { Ok(()) } else { Err("it was not refused".into()) }
     }
     let (n, long) = (run.n, Bytes::from(vec![b'k'; 300 * run.n]));
-    run.time("set with a value of 300 N bytes", async |store| refused(store.set("k", long.clone()).await))?;
+    run.time("set with a value of 300 N bytes", async |store| {
+        refused(store.set("k", long.clone()).await)
+    })?;
     run.time("get with such a key", async |store| refused(store.get(long.clone()).await))?;
     run.time("add with such a key", async |store| refused(store.add(long.clone(), 1).await))?;
     run.time("lock with such a name", async |store| refused(store.lock(long.clone(), HOUR).await))?;
     run.time("batch of N", async |store| refused(store.batch(vec![Op::delete("k"); n]).await))?;
-    run.time("transaction with N set", async |store| refused(store.transaction(|tx| set_each(tx, n)).await))?;
+    run.time("transaction with N set", async |store| {
+        refused(store.transaction(|tx| set_each(tx, n)).await)
+    })?;
     run.time("transaction with N / 10 count and append", async |store| {
         let body = |tx: &mut Transaction| {
             for i in 0..n / 10 {
@@ -273,7 +304,9 @@ fn redis_keys(run: &mut Run) -> Outcome {
     run.redis("MULTI with INCR and EXPIRE", n / 5, |i| {
         format!("MULTI\nINCR {0}\nEXPIRE {0} 60\nEXEC", key(i))
     })?;
-    run.redis("EVAL with GET", n / 5, |i| format!("EVAL return(redis.call('GET',KEYS[1])) 1 {}", key(i)))?;
+    run.redis("EVAL with GET", n / 5, |i| {
+        format!("EVAL return(redis.call('GET',KEYS[1])) 1 {}", key(i))
+    })?;
     run.redis("FLUSHALL", 1, |_| "FLUSHALL SYNC".into())
 }
 
@@ -285,7 +318,9 @@ fn redis_values(run: &mut Run) -> Outcome {
     run.redis("10 HGETALL", 10, |_| "HGETALL h".into())?;
     run.redis("HDEL of each", n, |i| format!("HDEL h {}", scatter(i)))?;
     run.redis("APPEND of 50 bytes", n, |i| format!("APPEND log {i:050}"))?;
-    run.redis("SETRANGE in that value", n, |i| format!("SETRANGE log {} y", scatter(i) % (50 * n as u64)))?;
+    run.redis("SETRANGE in that value", n, |i| {
+        format!("SETRANGE log {} y", scatter(i) % (50 * n as u64))
+    })?;
     run.redis("10 MULTI of N / 10 SET and DBSIZE", 10, |_| {
         format!(
             "MULTI\n{}EXEC",

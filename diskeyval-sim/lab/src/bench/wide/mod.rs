@@ -1,4 +1,5 @@
-//! `bench wide`: times many calls at a size N and at ten times that, to find those that grow faster than their input.
+//! `bench wide`: times many calls at a size N and at ten times that, to find those that grow faster
+//! than their input.
 
 mod cases;
 mod run;
@@ -22,9 +23,10 @@ const MAX_GROWTH: f64 = 15.0;
 
 /// Time many calls at a size N and at 10 N, and mark those that grow more than 15 times
 ///
-/// Each group of cases gets new nodes for each size. They are in this process, and keep their data in memory. The times are
-/// processor time in milliseconds, of all nodes and their caller; for the Redis port, of the server alone. `wait` is the most
-/// processor time that has passed at 10 N while one request waited for the loop of the node.
+/// Each group of cases gets new nodes for each size. They are in this process, and keep their data
+/// in memory. The times are processor time in milliseconds, of all nodes and their caller; for the
+/// Redis port, of the server alone. `wait` is the most processor time that has passed at 10 N while
+/// one request waited for the loop of the node.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -52,18 +54,24 @@ pub(crate) struct WideArgs {
 pub(super) fn run(args: &WideArgs) -> Result<(), Failure> {
     let print = |line: String| writeln!(io::stdout(), "{}", line.trim_end()).map_err(cannot_print);
     let setups = if args.through.is_empty() { Setup::value_variants() } else { &args.through };
-    let is_named =
-        |group: &&Group| args.groups.is_empty() || args.groups.iter().any(|name| name == group.name);
+    let is_named = |group: &&Group| {
+        args.groups.is_empty() || args.groups.iter().any(|name| name == group.name)
+    };
     let other = if args.redis_server.is_some() { "   other  ratio" } else { "" };
-    print(format!("{:48} {:>8} {:>8} {:>7} {:>7}{other}", "", "at N", "at 10 N", "growth", "wait"))?;
+    print(format!(
+        "{:48} {:>8} {:>8} {:>7} {:>7}{other}",
+        "", "at N", "at 10 N", "growth", "wait"
+    ))?;
     for setup in setups {
-        for group in
-            GROUPS.iter().filter(is_named).filter(|group| group.is_for_redis == (*setup == Setup::Redis))
+        for group in GROUPS
+            .iter()
+            .filter(is_named)
+            .filter(|group| group.is_for_redis == (*setup == Setup::Redis))
         {
             let title = format!("{setup}, {}, N = {}", group.name, group.n);
             print(format!("-- {title}"))?;
-            let rows =
-                rows(args, *setup, group).map_err(|error| Failure::failed(format!("{title}: {error}")))?;
+            let rows = rows(args, *setup, group)
+                .map_err(|error| Failure::failed(format!("{title}: {error}")))?;
             rows.into_iter().try_for_each(print)?;
         }
     }
@@ -83,7 +91,8 @@ fn rows(args: &WideArgs, setup: Setup, group: &Group) -> Outcome<Vec<String>> {
     };
     let (small, large) = (measure(group.n, None)?, measure(10 * group.n, None)?);
     let server = args.redis_server.as_deref().filter(|_| group.is_for_redis);
-    let mut others = server.map_or(Ok(Vec::new()), |server| measure(10 * group.n, Some(server)))?.into_iter();
+    let mut others =
+        server.map_or(Ok(Vec::new()), |server| measure(10 * group.n, Some(server)))?.into_iter();
     let row = |(small, Timed { name, ms, wait_ms }): (Timed, Timed)| {
         let growth = ms / small.ms;
         let mark = if growth > MAX_GROWTH { '!' } else { ' ' };

@@ -52,7 +52,8 @@ impl Run {
     /// Returns the processor time so far, in milliseconds.
     fn used(&self) -> Outcome<f64> {
         let Some(server) = &self.target.server else {
-            let of_client = self.target.redis.as_ref().map_or(0.0, |_| millis_of(ClockId::ThreadCPUTime));
+            let of_client =
+                self.target.redis.as_ref().map_or(0.0, |_| millis_of(ClockId::ThreadCPUTime));
             return Ok(millis_of(ClockId::ProcessCPUTime) - of_client);
         };
         let of_thread = |task: std::io::Result<fs::DirEntry>| -> Outcome<f64> {
@@ -76,7 +77,8 @@ impl Run {
                 // Only the time of the answer matters.
                 let _ = wait(node.view());
                 longest = longest.max(millis_of(ClockId::ProcessCPUTime) - before);
-                if stopped.recv_timeout(Duration::from_millis(20)) != Err(RecvTimeoutError::Timeout) {
+                if stopped.recv_timeout(Duration::from_millis(20)) != Err(RecvTimeoutError::Timeout)
+                {
                     return longest;
                 }
             }
@@ -124,9 +126,17 @@ impl Run {
         })
     }
 
-    /// Times a line of `ctl` or `client`, without the process and its socket. A client leaves out what only nodes can do.
-    pub(super) fn command(&mut self, name: &'static str, times: usize, line: &str, answer: &str) -> Outcome {
-        let call = Call::parse(line.as_bytes()).map_err(|mistake| mistake.why)?.ok_or("no command")?;
+    /// Times a line of `ctl` or `client`, without the process and its socket. A client leaves out
+    /// what only nodes can do.
+    pub(super) fn command(
+        &mut self,
+        name: &'static str,
+        times: usize,
+        line: &str,
+        answer: &str,
+    ) -> Outcome {
+        let call =
+            Call::parse(line.as_bytes()).map_err(|mistake| mistake.why)?.ok_or("no command")?;
         let is_client = self.target.store.as_ref().is_client();
         if is_client && !call.given.row.is_for_clients() {
             return Ok(());
@@ -153,7 +163,8 @@ impl Run {
         self.each(name, times, once).map(drop)
     }
 
-    /// Times Redis requests in a pipeline, one for each number below `count`. A text can have several, one a line.
+    /// Times Redis requests in a pipeline, one for each number below `count`. A text can have
+    /// several, one a line.
     pub(super) fn redis(
         &mut self,
         name: &'static str,
@@ -164,7 +175,9 @@ impl Run {
         let mut replies = BufReader::new(socket.try_clone()?).lines();
         self.time(name, async |_| {
             for first in (0..count).step_by(PIPELINE) {
-                let texts = (first..count.min(first + PIPELINE)).map(&request).chain(["ECHO the-end".into()]);
+                let texts = (first..count.min(first + PIPELINE))
+                    .map(&request)
+                    .chain(["ECHO the-end".into()]);
                 let encoded: String =
                     texts.map(|text| text.lines().map(encode).collect::<String>()).collect();
                 socket.write_all(encoded.as_bytes())?;

@@ -77,7 +77,8 @@ impl Setup {
             Setup::Mio | Setup::Mio3 | Setup::Client => {
                 let cluster = Cluster::dev_with(count, patient)?;
                 let leader = cluster.leader(PATIENCE)?;
-                let node = cluster.nodes().iter().find(|node| !node.is_leader()).unwrap_or(leader).clone();
+                let node =
+                    cluster.nodes().iter().find(|node| !node.is_leader()).unwrap_or(leader).clone();
                 let client = (self == Setup::Client).then(|| cluster.client()).transpose()?;
                 Target::new(
                     client.as_ref().map_or(node.as_ref(), AsRef::as_ref),
@@ -88,8 +89,10 @@ impl Setup {
             Setup::Smol | Setup::Smol3 | Setup::SmolClient => smol::block_on(async {
                 let cluster = diskeyval_smol::Cluster::dev_with(count, patient).await?;
                 let leader = cluster.leader(PATIENCE).await?;
-                let node = cluster.nodes().iter().find(|node| !node.is_leader()).unwrap_or(leader).clone();
-                let client = if self == Setup::SmolClient { Some(cluster.client().await?) } else { None };
+                let node =
+                    cluster.nodes().iter().find(|node| !node.is_leader()).unwrap_or(leader).clone();
+                let client =
+                    if self == Setup::SmolClient { Some(cluster.client().await?) } else { None };
                 Target::new(
                     client.as_ref().map_or(node.as_ref(), AsRef::as_ref),
                     node.as_ref(),
@@ -106,15 +109,18 @@ fn with_observer() -> Outcome<Target> {
     let (addresses, secret) = ([(); 9].map(|()| free_address()), new_secret()?);
     let names = addresses.map(|address| address.to_string()).join(",");
     let start = |address: &SocketAddr| -> Outcome<Node> {
-        let mut config =
-            Config::discover(&names)?.listen("127.0.0.1", address.port()).secret(&secret).bootstrap();
+        let mut config = Config::discover(&names)?
+            .listen("127.0.0.1", address.port())
+            .secret(&secret)
+            .bootstrap();
         config.founding_grace = Duration::from_millis(100);
         config.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
         Ok(Node::start(patient(config).temporary())?)
     };
     let nodes = addresses.iter().map(start).collect::<Outcome<Vec<Node>>>()?;
     nodes.iter().try_for_each(|node| node.wait_serving(PATIENCE))?;
-    let is_observer = |node: &&Node| node.status().is_ok_and(|status| status.standing == Standing::Observer);
+    let is_observer =
+        |node: &&Node| node.status().is_ok_and(|status| status.standing == Standing::Observer);
     let observer = nodes.iter().find(is_observer).ok_or("no replica is an observer")?.clone();
     Target::new(observer.as_ref(), observer.as_ref(), nodes)
 }

@@ -1,4 +1,5 @@
-//! `demo --discover --scenario`: a platform scales, replaces and loses the replicas of a service. Each scenario has a new cluster.
+//! `demo --discover --scenario`: a platform scales, replaces and loses the replicas of a service.
+//! Each scenario has a new cluster.
 
 mod drawn;
 
@@ -39,7 +40,8 @@ const IDLE: Duration = Duration::from_secs(20);
 /// Fifty idle replicas may use this much of a core together: 1 % each, as the manual promises.
 const MAX_IDLE_CORES: f64 = 0.5;
 
-/// Fifty idle replicas may send so many TCP segments a second. A count does not vary with the machine, so this limit can be tight.
+/// Fifty idle replicas may send so many TCP segments a second. A count does not vary with the
+/// machine, so this limit can be tight.
 const MAX_IDLE_SEGMENTS: f64 = 1_500.0;
 
 /// The unit of processor time in `/proc`.
@@ -83,9 +85,11 @@ enum Forbidden {
 
 fn scale(fleet: &mut Fleet, size: usize) -> Result<(), String> {
     fleet.begin(VOTERS)?;
-    fleet.step(&format!("{VOTERS} replicas become {size}"), Forbidden::PausesAndWarnings, |fleet| {
-        fleet.grow_to(size)
-    })?;
+    fleet.step(
+        &format!("{VOTERS} replicas become {size}"),
+        Forbidden::PausesAndWarnings,
+        |fleet| fleet.grow_to(size),
+    )?;
     fleet.step(&format!("the {} oldest end at once", size - VOTERS), Forbidden::Pauses, |fleet| {
         (VOTERS..size).try_for_each(|_| fleet.signal(0, Signal::TERM))
     })
@@ -103,7 +107,8 @@ fn rollout(fleet: &mut Fleet, size: usize) -> Result<(), String> {
                 fleet.platform.start(None)?;
                 new += 1;
             }
-            fleet.wait_until("a new replica is ready", |fleet| fleet.ready() > size - unavailable)?;
+            fleet
+                .wait_until("a new replica is ready", |fleet| fleet.ready() > size - unavailable)?;
             while old > 0 && fleet.ready() > size - unavailable {
                 fleet.signal(0, Signal::TERM)?;
                 old -= 1;
@@ -115,12 +120,19 @@ fn rollout(fleet: &mut Fleet, size: usize) -> Result<(), String> {
 
 fn kill(fleet: &mut Fleet, size: usize) -> Result<(), String> {
     fleet.begin(size)?;
-    fleet.step("whenever a new replica is ready, the oldest one is killed", Forbidden::Nothing, |fleet| {
-        (0..size).try_for_each(|_| fleet.grow_to(size + 1).and_then(|()| fleet.signal(0, Signal::KILL)))
-    })
+    fleet.step(
+        "whenever a new replica is ready, the oldest one is killed",
+        Forbidden::Nothing,
+        |fleet| {
+            (0..size).try_for_each(|_| {
+                fleet.grow_to(size + 1).and_then(|()| fleet.signal(0, Signal::KILL))
+            })
+        },
+    )
 }
 
-/// The replicas of a lost zone are frozen, so they refuse no connection. The name lists them until their replacements are ready.
+/// The replicas of a lost zone are frozen, so they refuse no connection. The name lists them until
+/// their replacements are ready.
 fn zones(fleet: &mut Fleet, size: usize) -> Result<(), String> {
     fleet.begin(size)?;
     for zone in ZONES {
@@ -129,18 +141,28 @@ fn zones(fleet: &mut Fleet, size: usize) -> Result<(), String> {
         fleet.step("the votes spread over the zones", Forbidden::Pauses, |fleet| {
             fleet.wait_until("each zone has a voter", is_spread)
         })?;
-        fleet.step(&format!("zone {zone} is lost, and comes back empty"), Forbidden::Nothing, |fleet| {
-            while let Some(place) = fleet.platform.replicas.iter().position(|replica| replica.zone == zone) {
-                fleet.signal(place, Signal::STOP)?;
-            }
-            if fleet.platform.replicas.len() >= VOTERS {
-                fleet.wait_until("the other zones have all votes", |fleet| {
-                    fleet.zones_of_voters().is_some()
-                })?;
-            }
-            fleet.grow_to(size)?;
-            fleet.platform.leaving.iter().try_for_each(|(replica, _)| replica.signal(Signal::KILL))
-        })?;
+        fleet.step(
+            &format!("zone {zone} is lost, and comes back empty"),
+            Forbidden::Nothing,
+            |fleet| {
+                while let Some(place) =
+                    fleet.platform.replicas.iter().position(|replica| replica.zone == zone)
+                {
+                    fleet.signal(place, Signal::STOP)?;
+                }
+                if fleet.platform.replicas.len() >= VOTERS {
+                    fleet.wait_until("the other zones have all votes", |fleet| {
+                        fleet.zones_of_voters().is_some()
+                    })?;
+                }
+                fleet.grow_to(size)?;
+                fleet
+                    .platform
+                    .leaving
+                    .iter()
+                    .try_for_each(|(replica, _)| replica.signal(Signal::KILL))
+            },
+        )?;
     }
     Ok(())
 }
@@ -155,9 +177,11 @@ fn idle(fleet: &mut Fleet, size: usize) -> Result<(), String> {
         };
         let (before, began) = (counters(fleet), Instant::now());
         fleet.platform.pause(IDLE)?;
-        let (before, after) = before.zip(counters(fleet)).ok_or("the counters in /proc cannot be read")?;
+        let (before, after) =
+            before.zip(counters(fleet)).ok_or("the counters in /proc cannot be read")?;
         let seconds = began.elapsed().as_secs_f64();
-        let [ticks, segments, connections] = [0, 1, 2].map(|place| (after[place] - before[place]) / seconds);
+        let [ticks, segments, connections] =
+            [0, 1, 2].map(|place| (after[place] - before[place]) / seconds);
         let (cores, rate) = (ticks / TICKS_PER_SECOND, connections / size as f64);
         say(format_args!(
             "    {cores:.3} cores together; {rate:.2} new connections a second for each replica"
@@ -182,13 +206,20 @@ fn idle(fleet: &mut Fleet, size: usize) -> Result<(), String> {
 fn ticks_of(replica: &Replica) -> Option<f64> {
     let stat = fs::read_to_string(format!("/proc/{}/stat", replica.process.id())).ok()?;
     // `utime` and `stime` are the 12th and 13th fields after the name.
-    stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2).map(|ticks| ticks.parse::<f64>().ok()).sum()
+    stat.rsplit_once(") ")?
+        .1
+        .split(' ')
+        .skip(11)
+        .take(2)
+        .map(|ticks| ticks.parse::<f64>().ok())
+        .sum()
 }
 
 /// Returns a TCP counter of this network namespace.
 fn tcp_counter(wanted: &str) -> Option<f64> {
     let counters = fs::read_to_string("/proc/self/net/snmp").ok()?;
-    let mut tcp = counters.lines().filter(|line| line.starts_with("Tcp:")).map(|line| line.split(' '));
+    let mut tcp =
+        counters.lines().filter(|line| line.starts_with("Tcp:")).map(|line| line.split(' '));
     tcp.next()?.zip(tcp.next()?).find(|(name, _)| *name == wanted)?.1.parse().ok()
 }
 
@@ -233,7 +264,9 @@ impl Fleet {
         play(self)?;
         self.wait_until("all replicas are ready, and three of them vote", |fleet| {
             let Platform { replicas, leaving, .. } = &fleet.platform;
-            leaving.is_empty() && fleet.ready() == replicas.len() && fleet.zones_of_voters().is_some()
+            leaving.is_empty()
+                && fleet.ready() == replicas.len()
+                && fleet.zones_of_voters().is_some()
         })?;
         let took = began.elapsed().as_secs_f64();
         self.platform.pause(MAX_PAUSE)?;
@@ -253,7 +286,9 @@ impl Fleet {
             "    {took:.1} s; longest pause of a caller: {pause}; warnings: {}",
             warnings.len()
         ));
-        if pause.span > MAX_PAUSE && matches!(forbidden, Forbidden::Pauses | Forbidden::PausesAndWarnings) {
+        if pause.span > MAX_PAUSE
+            && matches!(forbidden, Forbidden::Pauses | Forbidden::PausesAndWarnings)
+        {
             self.failures.push(format!("{name}: a caller has waited for more than {MAX_PAUSE:?}"));
         }
         if let (Some(first), Forbidden::Warnings | Forbidden::PausesAndWarnings) =
@@ -293,10 +328,12 @@ impl Fleet {
             ["voter", "coming", "going"].iter().any(|part| member["part"] == *part)
         };
         let replica_of = |member: &serde_json::Value| {
-            let is_it = |replica: &&Replica| self.id_of(replica).is_some_and(|id| member["nodeId"] == id);
+            let is_it =
+                |replica: &&Replica| self.id_of(replica).is_some_and(|id| member["nodeId"] == id);
             replicas.iter().find(is_it).filter(|_| member["linked"] == true)
         };
-        let voters: Vec<_> = members(&leader).filter(votes).map(replica_of).collect::<Option<_>>()?;
+        let voters: Vec<_> =
+            members(&leader).filter(votes).map(replica_of).collect::<Option<_>>()?;
         (voters.len() == VOTERS).then_some(voters)
     }
 
@@ -319,7 +356,8 @@ impl Fleet {
         let (mut ended, failures) = (Vec::new(), &mut self.failures);
         self.platform.leaving.retain_mut(|(replica, since)| {
             let Ok(Some(status)) = replica.process.try_wait() else { return true };
-            let is_in_order = status.signal() == Some(Signal::TERM.as_raw()) && since.elapsed() <= self.grace;
+            let is_in_order =
+                status.signal() == Some(Signal::TERM.as_raw()) && since.elapsed() <= self.grace;
             if !is_in_order && status.signal() != Some(Signal::KILL.as_raw()) {
                 failures.push(format!(
                     "a replica has ended {:?} after its signal, with {status}",
@@ -332,10 +370,18 @@ impl Fleet {
         if !ended.is_empty() {
             self.platform.publish()?;
         }
-        ended.iter().filter(|home| !self.kept.contains(home)).try_for_each(fs::remove_dir_all).map_err(failed)
+        ended
+            .iter()
+            .filter(|home| !self.kept.contains(home))
+            .try_for_each(fs::remove_dir_all)
+            .map_err(failed)
     }
 
-    fn wait_until(&mut self, what: &str, mut holds: impl FnMut(&Fleet) -> bool) -> Result<(), String> {
+    fn wait_until(
+        &mut self,
+        what: &str,
+        mut holds: impl FnMut(&Fleet) -> bool,
+    ) -> Result<(), String> {
         let (patience, began) = (2 * PATIENCE, Instant::now());
         loop {
             self.reap()?;
@@ -354,14 +400,16 @@ impl Fleet {
         self.load.stop();
         let _ = self.remote.take().map(thread::JoinHandle::join);
         let client = || Client::connect(self.platform.client().timeout(PATIENCE)).map_err(failed);
-        let written = has_played.then(|| self.load.read_back(&client()?, &self.load.take_new_keys()));
+        let written =
+            has_played.then(|| self.load.read_back(&client()?, &self.load.take_new_keys()));
         self.platform.replicas.clear();
         self.platform.leaving.clear();
         let report = check(&self.load.take_records().into_iter().collect::<History>());
         say(format_args!("  {}", report.to_string().trim_end().replace('\n', "\n  ")));
         self.failures.extend((!report.is_clean()).then(|| "the history has a violation".into()));
-        let written = written
-            .map(|read| read.map(|count| format!("all {count} keys that were written once were read back")));
+        let written = written.map(|read| {
+            read.map(|count| format!("all {count} keys that were written once were read back"))
+        });
         let held = self
             .load
             .check_lock()
@@ -376,8 +424,11 @@ impl Fleet {
 
     /// Saves the log of all replicas, and returns the path.
     fn keep_log(&self) -> Result<String, String> {
-        let file =
-            tempfile::Builder::new().prefix("diskeyval-fleet-").suffix(".log").tempfile().map_err(failed)?;
+        let file = tempfile::Builder::new()
+            .prefix("diskeyval-fleet-")
+            .suffix(".log")
+            .tempfile()
+            .map_err(failed)?;
         let (mut file, path) = file.keep().map_err(failed)?;
         file.write_all(self.platform.log().as_bytes()).map_err(failed)?;
         Ok(path.display().to_string())
@@ -430,17 +481,27 @@ pub(super) fn run_drawn(
     hosts: &File,
     interrupt: &Interrupt,
 ) -> Result<(), String> {
-    let has_passed =
-        passes(|fleet| drawn::play(fleet, seed, span, is_soak), Load::new(is_soak), false, hosts, interrupt)?;
+    let has_passed = passes(
+        |fleet| drawn::play(fleet, seed, span, is_soak),
+        Load::new(is_soak),
+        false,
+        hosts,
+        interrupt,
+    )?;
     if has_passed { Ok(()) } else { Err(format!("the events of the seed {seed} have failed")) }
 }
 
 /// Plays all scenarios, also after one has failed.
-pub(super) fn run(scenarios: &[Scenario], hosts: &File, interrupt: &Interrupt) -> Result<(), String> {
+pub(super) fn run(
+    scenarios: &[Scenario],
+    hosts: &File,
+    interrupt: &Interrupt,
+) -> Result<(), String> {
     let mut have_failed = Vec::new();
     for Scenario { name, play, size } in scenarios {
         say(format_args!("{name}:{size}"));
-        if !passes(|fleet| play(fleet, *size), Load::default(), *name == "idle", hosts, interrupt)? {
+        if !passes(|fleet| play(fleet, *size), Load::default(), *name == "idle", hosts, interrupt)?
+        {
             have_failed.push(format!("{name}:{size}"));
         }
     }

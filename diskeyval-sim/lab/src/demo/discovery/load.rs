@@ -136,7 +136,8 @@ fn get_of(client: u64, key: String) -> Operation {
     Operation { client, key, action, call: clock::now(), returned: None, revision: None }
 }
 
-/// Returns an operation of a client that begins now: in turn a get, a set of a shared key, and a set of a new key.
+/// Returns an operation of a client that begins now: in turn a get, a set of a shared key, and a
+/// set of a new key.
 pub(super) fn begin(client: u64, nth: u64) -> Operation {
     let (shared, value) = (format!("key-{}", (nth * 7 + client) % KEYS), format!("{client}-{nth}"));
     let key = match nth % 9 {
@@ -155,8 +156,9 @@ pub(super) fn perform<K>(store: &Store<K>, mut operation: Operation) -> Operatio
             (outcome(&written, |_| ()), written.ok().map(|commit| commit.revision));
     } else {
         let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
-        operation.action =
-            Action::Get { outcome: outcome(&store.get(&operation.key), |value| value.as_deref().map(text)) };
+        operation.action = Action::Get {
+            outcome: outcome(&store.get(&operation.key), |value| value.as_deref().map(text)),
+        };
     }
     Operation { returned: Some(clock::now()), ..operation }
 }
@@ -175,7 +177,8 @@ impl Load {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs a remote client until the load is stopped. A client that does not start shows as a pause.
+    /// Runs a remote client until the load is stopped. A client that does not start shows as a
+    /// pause.
     pub(super) fn run(&self, config: ClientConfig, number: u64) {
         self.seen().succeeded(number, clock::now());
         let Ok(client) = Client::connect(config) else { return };
@@ -217,10 +220,15 @@ impl Load {
         seen.retired.insert(replica);
     }
 
-    /// Returns the longest time that a caller has gone without success since the last call, or is going now.
+    /// Returns the longest time that a caller has gone without success since the last call, or is
+    /// going now.
     pub(super) fn take_longest_pause(&self) -> Pause {
         let mut seen = self.seen();
-        let open = seen.last_success.iter().map(|(caller, at)| Pause::of(*caller, *at, clock::now())).max();
+        let open = seen
+            .last_success
+            .iter()
+            .map(|(caller, at)| Pause::of(*caller, *at, clock::now()))
+            .max();
         mem::take(&mut seen.longest_pause).max(open.unwrap_or_default())
     }
 
@@ -247,18 +255,23 @@ impl Load {
         Ok(seen.keys_read_back)
     }
 
-    /// Checks that the lock had one holder at a time, with growing tokens. Returns how often it was held.
+    /// Checks that the lock had one holder at a time, with growing tokens. Returns how often it was
+    /// held.
     pub(super) fn check_lock(&self) -> Result<usize, String> {
         let holds = &mut self.seen().holds;
         holds.small_sort_by_key(|hold| hold.from);
-        match holds.windows(2).find(|pair| pair[1].from < pair[0].until || pair[1].token <= pair[0].token) {
+        match holds
+            .windows(2)
+            .find(|pair| pair[1].from < pair[0].until || pair[1].token <= pair[0].token)
+        {
             Some(pair) => Err(format!("the lock was not exclusive: {pair:?}")),
             None if holds.is_empty() => Err("nobody has got the lock".into()),
             None => Ok(holds.len()),
         }
     }
 
-    /// Returns the history. Call it when all callers have ended: the results of open operations are unknown.
+    /// Returns the history. Call it when all callers have ended: the results of open operations are
+    /// unknown.
     pub(super) fn take_records(&self) -> Vec<Record> {
         let mut seen = self.seen();
         let open = mem::take(&mut seen.begun).into_values().map(Record::Operation);
@@ -275,7 +288,10 @@ mod tests {
         let checked = |holds: &[(u64, u64, u64)]| {
             let load = Load::default();
             for &(token, from, until) in holds {
-                load.note(1, &serde_json::to_string(&Note::Held(Hold { token, from, until })).expect("JSON"));
+                load.note(
+                    1,
+                    &serde_json::to_string(&Note::Held(Hold { token, from, until })).expect("JSON"),
+                );
             }
             load.check_lock().ok()
         };

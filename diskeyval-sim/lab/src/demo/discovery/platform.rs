@@ -1,6 +1,8 @@
-//! Runs replicas as a container platform does: each at an address of its own, and all under one name.
+//! Runs replicas as a container platform does: each at an address of its own, and all under one
+//! name.
 //!
-//! The name is in a hosts file that only the processes of this demo see, in a mount namespace of their own.
+//! The name is in a hosts file that only the processes of this demo see, in a mount namespace of
+//! their own.
 
 use std::env;
 use std::fs::{self, File};
@@ -42,8 +44,8 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(super) const INTERRUPTED: &str = "the demo was interrupted";
 
-const NO_NAMESPACE: &str =
-    "--discover needs Linux, the programs `unshare` and `mount`, and the right to make a user namespace";
+const NO_NAMESPACE: &str = "--discover needs Linux, the programs `unshare` and `mount`, and the \
+                            right to make a user namespace";
 
 /// Replaces this process by the same command in a new mount namespace.
 pub(super) fn run_in_namespace(has_own_network: bool) -> Result<(), Failure> {
@@ -66,7 +68,8 @@ pub(super) fn hosts_file(has_own_network: bool) -> Result<Option<NamedTempFile>,
         return Err("--scenario and --seed need the program `ip` (iproute2) in the PATH".into());
     }
     let hosts = NamedTempFile::new().map_err(failed)?;
-    let is_mounted = succeeds(Command::new("mount").arg("--bind").arg(hosts.path()).arg("/etc/hosts"));
+    let is_mounted =
+        succeeds(Command::new("mount").arg("--bind").arg(hosts.path()).arg("/etc/hosts"));
     if is_mounted { Ok(Some(hosts)) } else { Err(NO_NAMESPACE.into()) }
 }
 
@@ -103,7 +106,10 @@ impl Replica {
     /// Sends a command to the control socket, and returns the first line of the answer.
     fn ask(&self, command: &str) -> Option<String> {
         let mut stream = connect(&self.home.join("data").join(CONTROL_SOCKET)).ok()?;
-        stream.set_read_timeout(Some(PATIENCE)).and_then(|()| writeln!(stream, "{command}")).ok()?;
+        stream
+            .set_read_timeout(Some(PATIENCE))
+            .and_then(|()| writeln!(stream, "{command}"))
+            .ok()?;
         BufReader::new(stream).lines().next()?.ok()
     }
 
@@ -114,7 +120,9 @@ impl Replica {
     pub(super) fn take_snapshot(&self) -> Result<(), String> {
         match self.ask("snapshot") {
             Some(answer) if answer.starts_with("ok") => Ok(()),
-            answer => Err(format!("a replica has taken no snapshot: {}", answer.unwrap_or_default())),
+            answer => {
+                Err(format!("a replica has taken no snapshot: {}", answer.unwrap_or_default()))
+            }
         }
     }
 }
@@ -145,10 +153,17 @@ pub(super) fn failed(error: impl ToString) -> String {
 }
 
 impl Platform {
-    pub(super) fn new(program: Program, hosts: &File, interrupt: Interrupt) -> io::Result<Platform> {
+    pub(super) fn new(
+        program: Program,
+        hosts: &File,
+        interrupt: Interrupt,
+    ) -> io::Result<Platform> {
         let (dir, hosts) = (TempDir::new()?, hosts.try_clone()?);
-        let mut secret =
-            File::options().write(true).create_new(true).mode(0o600).open(dir.path().join("secret"))?;
+        let mut secret = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(dir.path().join("secret"))?;
         secret.write_all(diskeyval_host::new_secret().map_err(io::Error::other)?.as_bytes())?;
         let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
         Ok(Platform {
@@ -168,8 +183,9 @@ impl Platform {
     }
 
     pub(super) fn client(&self) -> ClientConfig {
-        let config =
-            ClientConfig::new("demo").and_then(|config| config.node(HOST, self.port)).expect("valid names");
+        let config = ClientConfig::new("demo")
+            .and_then(|config| config.node(HOST, self.port))
+            .expect("valid names");
         config.secret_file(&self.dir.path().join("secret").to_string_lossy())
     }
 
@@ -178,10 +194,18 @@ impl Platform {
         fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 
-    fn command(&self, number: u32, zone: &str, is_temporary: bool, home: &Path) -> io::Result<Command> {
+    fn command(
+        &self,
+        number: u32,
+        zone: &str,
+        is_temporary: bool,
+        home: &Path,
+    ) -> io::Result<Command> {
         let mut command = Command::new(env::current_exe()?);
         // Variables of the user must not lead a replica to a real cluster or directory.
-        for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("DISKEYVAL_")) {
+        for (name, _) in
+            env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("DISKEYVAL_"))
+        {
             command.env_remove(name);
         }
         command
@@ -201,8 +225,11 @@ impl Platform {
                     .stdout(Stdio::piped());
                 if load.is_light {
                     // By default, both grow for hours, and would hide a leak from the soak.
-                    command.env("DISKEYVAL_FLIGHT_BYTES", "256Ki").env("DISKEYVAL_HISTORY_BYTES", "256Ki");
-                    // So would the part of the log that a snapshot leaves, which is a quarter of this.
+                    command
+                        .env("DISKEYVAL_FLIGHT_BYTES", "256Ki")
+                        .env("DISKEYVAL_HISTORY_BYTES", "256Ki");
+                    // So would the part of the log that a snapshot leaves, which is a quarter of
+                    // this.
                     command.env("DISKEYVAL_DATA", "data").env("DISKEYVAL_COMPACT_EVERY", "1Mi");
                 }
                 command
@@ -216,15 +243,21 @@ impl Platform {
         Ok(command)
     }
 
-    /// Starts a replica at a new address in the emptiest zone, with this working directory or an empty one.
+    /// Starts a replica at a new address in the emptiest zone, with this working directory or an
+    /// empty one.
     pub(super) fn start(&mut self, home: Option<PathBuf>) -> Result<(), String> {
         self.start_with(home, matches!(self.program, Program::Service { .. }))
     }
 
-    pub(super) fn start_with(&mut self, home: Option<PathBuf>, is_temporary: bool) -> Result<(), String> {
+    pub(super) fn start_with(
+        &mut self,
+        home: Option<PathBuf>,
+        is_temporary: bool,
+    ) -> Result<(), String> {
         let number = self.next;
         self.next += 1;
-        let in_zone = |zone: &&str| self.replicas.iter().filter(|replica| replica.zone == *zone).count();
+        let in_zone =
+            |zone: &&str| self.replicas.iter().filter(|replica| replica.zone == *zone).count();
         let zone = ZONES.into_iter().min_by_key(in_zone).unwrap_or_default();
         let home = home.unwrap_or_else(|| self.dir.path().join(number.to_string()));
         fs::create_dir_all(&home).map_err(failed)?;
@@ -234,7 +267,8 @@ impl Platform {
             .map_err(failed)?;
         let reader = match (&self.program, process.stdout.take()) {
             (Program::Service { load, .. }, Some(output)) => {
-                let (load, lines) = (load.clone(), BufReader::new(output).lines().map_while(Result::ok));
+                let (load, lines) =
+                    (load.clone(), BufReader::new(output).lines().map_while(Result::ok));
                 Some(thread::spawn(move || lines.for_each(|line| load.note(number.into(), &line))))
             }
             _ => None,
@@ -245,11 +279,13 @@ impl Platform {
 
     pub(super) fn publish(&self) -> Result<(), String> {
         let listed = self.leaving.iter().map(|(replica, _)| replica).chain(&self.replicas);
-        let lines: String = listed.map(|replica| format!("{} {HOST}\n", address(replica.number))).collect();
+        let lines: String =
+            listed.map(|replica| format!("{} {HOST}\n", address(replica.number))).collect();
         self.hosts.write_all_at(format!("{lines:<HOSTS_BYTES$}").as_bytes(), 0).map_err(failed)
     }
 
-    /// Sends SIGTERM to the oldest replicas, waits for their end, and returns their working directories.
+    /// Sends SIGTERM to the oldest replicas, waits for their end, and returns their working
+    /// directories.
     fn end(&mut self, count: usize) -> Result<Vec<PathBuf>, String> {
         let mut ending: Vec<Replica> = self.replicas.drain(..count).collect();
         self.publish()?;
@@ -283,13 +319,16 @@ impl Platform {
         self.publish()
     }
 
-    /// Waits until each replica has a leader, and a link to each member, and the members are the replicas.
+    /// Waits until each replica has a leader, and a link to each member, and the members are the
+    /// replicas.
     pub(super) fn wait_until_mended(&mut self) -> Result<(), String> {
         let is_mended = |status: Value| {
-            let is_linked = |member: &&Value| member["linked"] == true && member["seat"].is_string();
+            let is_linked =
+                |member: &&Value| member["linked"] == true && member["seat"].is_string();
             let count = self.replicas.len();
             status["leader"].is_string()
-                && (members(&status).count(), members(&status).filter(is_linked).count()) == (count, count)
+                && (members(&status).count(), members(&status).filter(is_linked).count())
+                    == (count, count)
                 && members(&status).filter(|member| member["part"] == "voter").count() == 3
         };
         let end = Instant::now() + PATIENCE;
@@ -297,7 +336,8 @@ impl Platform {
             if Instant::now() > end {
                 let log = self.log();
                 return Err(format!(
-                    "the cluster has not mended within {PATIENCE:?}. The replicas have logged:\n{log}"
+                    "the cluster has not mended within {PATIENCE:?}. The replicas have \
+                     logged:\n{log}"
                 ));
             }
             self.pause(Duration::from_millis(250))?;

@@ -1,4 +1,5 @@
-//! A service with the lines of the README. It writes, reads, contends for a lock, and prints what it sees.
+//! A service with the lines of the README. It writes, reads, contends for a lock, and prints what
+//! it sees.
 
 use std::error::Error;
 use std::io::{self, Write};
@@ -17,11 +18,13 @@ use super::load::{Hold, Note, begin, pause, perform};
 /// The pause after each operation.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Longer than any orderly change may pause a caller, so a lock that an ending replica does not release is noticed.
+/// Longer than any orderly change may pause a caller, so a lock that an ending replica does not
+/// release is noticed.
 const LOCK_TTL: Duration = Duration::from_secs(5);
 const HOLD: Duration = Duration::from_millis(20);
 
-/// Runs until a signal. `client` is the number of its operations in the history; without one, it is idle.
+/// Runs until a signal. `client` is the number of its operations in the history; without one, it is
+/// idle.
 pub(crate) fn run(client: Option<u64>, is_light: bool) -> Result<(), Failure> {
     end_with_parent().map_err(Failure::failed)?;
     serve(client, pause(PAUSE, is_light)).map_err(Failure::failed)

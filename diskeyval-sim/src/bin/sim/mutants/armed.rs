@@ -22,7 +22,12 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
     let chosen = match args.only.as_deref() {
         Some("help") => {
             for mutant in ALL {
-                say(format_args!("{:<30} {:>4}  {}", mutant.name(), mutant.ledger(), mutant.what()));
+                say(format_args!(
+                    "{:<30} {:>4}  {}",
+                    mutant.name(),
+                    mutant.ledger(),
+                    mutant.what()
+                ));
             }
             return Ok(ExitCode::SUCCESS);
         }
@@ -52,14 +57,17 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
         || args.shrink.is_some();
     match chosen.as_slice() {
         [mutant] if look => look_at(*mutant, args),
-        [_, _, ..] if look => Err(Failure::new("only one mutant can be looked at: name it with --only")),
+        [_, _, ..] if look => {
+            Err(Failure::new("only one mutant can be looked at: name it with --only"))
+        }
         chosen if args.table => table(chosen, args),
         chosen => kill_all(chosen, args),
     }
 }
 
 fn find(name: &str) -> Result<Mutant, Failure> {
-    let unknown = || Failure::new(format_args!("there is no mutant {name:?}; --only help lists them"));
+    let unknown =
+        || Failure::new(format_args!("there is no mutant {name:?}; --only help lists them"));
     Mutant::from_name(name.trim()).ok_or_else(unknown)
 }
 
@@ -70,7 +78,8 @@ fn search(mutant: Mutant, args: &MutantsArgs) -> Search {
 /// Searches for each mutant, and prints lines in the format of the hints.
 fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> {
     let started = Instant::now();
-    let mut hints = (args.recorded || args.renew).then(|| Hints::read(args.hints.as_deref())).transpose()?;
+    let mut hints =
+        (args.recorded || args.renew).then(|| Hints::read(args.hints.as_deref())).transpose()?;
     let (mut seeds, mut stale, mut surviving) = (Vec::new(), Vec::new(), Vec::new());
     for &mutant in chosen {
         let name = mutant.name();
@@ -114,7 +123,8 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
     }
     stale.iter().for_each(say);
     if !stale.is_empty() {
-        let remedy = if args.renew { "rewritten" } else { "--renew rewrites them, which saves the search" };
+        let remedy =
+            if args.renew { "rewritten" } else { "--renew rewrites them, which saves the search" };
         say(format_args!("stale hints: {}; {remedy}", stale.len()));
     }
     if !surviving.is_empty() {
@@ -143,13 +153,14 @@ fn renew(hints: &mut Hints, search: &Search, killed: &Killed) -> Result<String, 
     Ok(format!("; now the exact {}", exact.case))
 }
 
-/// Returns how many seeds a search has taken. A further run of another kind belongs to its standard seed.
+/// Returns how many seeds a search has taken. A further run of another kind belongs to its standard
+/// seed.
 fn seeds_until(seed: u64, args: &MutantsArgs) -> u64 {
     (seed - args.seeds.range().start) % FIRST_UNDER_LOAD + 1
 }
 
-/// Prints for each mutant which rule finds it first, how fast, and whether another rule finds it without that
-/// one.
+/// Prints for each mutant which rule finds it first, how fast, and whether another rule finds it
+/// without that one.
 fn table(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> {
     say("| mutant | group | killed by | seeds | without that rule, by | seeds |");
     say("|---|---|---|---|---|---|");
@@ -158,7 +169,9 @@ fn table(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> {
         let mut cells = [const { None }; 2];
         for cell in &mut cells {
             let fate = search.through(vec![Space::Seeds(args.seeds.range())])?;
-            let Fate::Killed(Killed { case: Case::Seed(seed), rule: Cow::Borrowed(rule), .. }) = fate else {
+            let Fate::Killed(Killed { case: Case::Seed(seed), rule: Cow::Borrowed(rule), .. }) =
+                fate
+            else {
                 break;
             };
             *cell = Some(format!("{rule} | {}", seeds_until(seed, args)));
@@ -176,8 +189,12 @@ fn look_at(mutant: Mutant, args: &MutantsArgs) -> Result<ExitCode, Failure> {
     let (plan, command) = match &args.file {
         Some(file) => (read_plan(file)?, format!("{only} --file {}", file.display())),
         None => match killing_run(mutant, args)? {
-            Case::Seed(seed) => (plan_of(seed, &Wishes::default()), format!("{only} --seed {}", Seed(seed))),
-            Case::Schedule { name, noise } => (kept_plan(&name, noise)?, format!("{only} --trace -")),
+            Case::Seed(seed) => {
+                (plan_of(seed, &Wishes::default()), format!("{only} --seed {}", Seed(seed)))
+            }
+            Case::Schedule { name, noise } => {
+                (kept_plan(&name, noise)?, format!("{only} --trace -"))
+            }
             Case::Disk(..) => unreachable!("only seeds and schedules were searched"),
         },
     };
@@ -203,8 +220,9 @@ fn killing_run(mutant: Mutant, args: &MutantsArgs) -> Result<Case, Failure> {
     spaces.retain(|space| !matches!(space, Space::Disk(_) | Space::One(Case::Disk(..))));
     match search(mutant, args).through(spaces)? {
         Fate::Killed(killed) => Ok(killed.case),
-        Fate::Survives(_) => {
-            Err(Failure::new(format_args!("no seed finds {}: try more with --seeds", mutant.name())))
-        }
+        Fate::Survives(_) => Err(Failure::new(format_args!(
+            "no seed finds {}: try more with --seeds",
+            mutant.name()
+        ))),
     }
 }

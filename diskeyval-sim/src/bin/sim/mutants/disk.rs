@@ -37,7 +37,12 @@ impl By {
         self.first_violation(&Vec::from_iter([sample].into_iter().chain(all)), jobs, limit)
     }
 
-    fn first_violation(self, slices: &[Slice], jobs: usize, limit: TimeLimit) -> Option<(u64, String)> {
+    fn first_violation(
+        self,
+        slices: &[Slice],
+        jobs: usize,
+        limit: TimeLimit,
+    ) -> Option<(u64, String)> {
         let search = |check: &(dyn Fn(Slice) -> Option<(u64, String)> + Sync)| {
             let mut slices = slices.iter().take_while(|_| limit.has_time());
             slices.find_map(|slice| {
@@ -49,15 +54,18 @@ impl By {
             By::Images => {
                 let Ok(recording) = images::record() else { return Some((0, RUN.into())) };
                 search(&|Slice { only, every, part }| {
-                    let tally =
-                        images::enumerate(&recording, images::Wanted { every, part, only, enough: 1 });
+                    let tally = images::enumerate(
+                        &recording,
+                        images::Wanted { every, part, only, enough: 1 },
+                    );
                     tally.failed.first().map(|failed| (failed.image, rule(&failed.what)))
                 })
             }
             By::Rot => {
                 let Ok(beds) = rot::beds() else { return Some((0, RUN.into())) };
                 search(&|Slice { only, every, part }| {
-                    let tally = rot::rot(&beds, &rot::Wanted { only, every, part, ..default_wanted() });
+                    let tally =
+                        rot::rot(&beds, &rot::Wanted { only, every, part, ..default_wanted() });
                     tally.failed.first().map(|failed| (failed.case, rule(&failed.what)))
                 })
             }

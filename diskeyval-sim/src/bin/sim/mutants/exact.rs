@@ -1,7 +1,7 @@
 //! Turns the case that has found a mutant into an exact schedule.
 //!
-//! All links and disks of a run draw from one stream, so one more message shifts the rest of the run, and a seed or a schedule with
-//! noise goes stale. An exact schedule draws nothing.
+//! All links and disks of a run draw from one stream, so one more message shifts the rest of the
+//! run, and a seed or a schedule with noise goes stale. An exact schedule draws nothing.
 
 use std::time::Duration;
 
@@ -19,7 +19,8 @@ use crate::exit::Failure;
 const STEP_TIME: Duration = Duration::from_secs(30);
 
 impl Search {
-    /// Returns a small exact plan that fails with the mutant and passes without it, if one is found in time.
+    /// Returns a small exact plan that fails with the mutant and passes without it, if one is found
+    /// in time.
     pub(super) fn exact_plan(&self, case: &Case) -> Result<Option<Plan>, Failure> {
         let plan = match case {
             Case::Seed(seed) => plan_of(*seed, &Wishes::default()),
@@ -63,13 +64,14 @@ impl Search {
         shrunk.and_then(|shrunk| self.as_exact(&shrunk.plan)).unwrap_or(exact)
     }
 
-    /// Returns the exact form of a plan, as a file would have it, if that fails with the mutant and passes without it.
+    /// Returns the exact form of a plan, as a file would have it, if that fails with the mutant and
+    /// passes without it.
     fn as_exact(&self, plan: &Plan) -> Option<Plan> {
         let mut exact = plan.clone();
         exact.setting.noise |= EXACT;
         let exact = Plan::parse(&exact.to_string()).ok()?;
-        let finds_mutant =
-            self.run_armed(&exact).violation.is_some() && run(&exact, Wanted::default()).violation.is_none();
+        let finds_mutant = self.run_armed(&exact).violation.is_some()
+            && run(&exact, Wanted::default()).violation.is_none();
         finds_mutant.then_some(exact)
     }
 

@@ -15,7 +15,8 @@ use crate::explore::scopes;
 use crate::hunt::jobs;
 use crate::shrink::write_failing;
 
-/// One line for each mutant that a ready-made scope finds: its name, the scope, the moves that it takes, and the rule.
+/// One line for each mutant that a ready-made scope finds: its name, the scope, the moves that it
+/// takes, and the rule.
 const EXPLORED: &str = include_str!("explored.txt");
 
 /// The time for one mutant.
@@ -30,7 +31,11 @@ struct Killed<'s> {
 }
 
 /// Explores the scopes with each mutant. Prints lines in the format of the recorded file.
-pub(super) fn kill_all(chosen: &[Mutant], names: &[String], args: &MutantsArgs) -> Result<ExitCode, Failure> {
+pub(super) fn kill_all(
+    chosen: &[Mutant],
+    names: &[String],
+    args: &MutantsArgs,
+) -> Result<ExitCode, Failure> {
     let all = scopes(names)?;
     let (mut killed, mut tried) = (0, 0);
     for mutant in chosen {
@@ -44,7 +49,8 @@ pub(super) fn kill_all(chosen: &[Mutant], names: &[String], args: &MutantsArgs) 
         };
         tried += 1;
         let started = Instant::now();
-        let Some(Killed { scope, moves, plan, violation }) = kill(*mutant, &scopes, moves, jobs(args.jobs))
+        let Some(Killed { scope, moves, plan, violation }) =
+            kill(*mutant, &scopes, moves, jobs(args.jobs))
         else {
             say(format_args!("{name:<34} SURVIVES"));
             continue;
@@ -70,13 +76,19 @@ fn recorded(name: &str) -> Option<(&'static str, u32)> {
 }
 
 /// Tries all scopes without a move, then all with one, and so on.
-fn kill<'s>(mutant: Mutant, scopes: &[&'s (String, Scope)], most: u32, jobs: usize) -> Option<Killed<'s>> {
+fn kill<'s>(
+    mutant: Mutant,
+    scopes: &[&'s (String, Scope)],
+    most: u32,
+    jobs: usize,
+) -> Option<Killed<'s>> {
     let started = Instant::now();
     let mut searches = (0..=most).flat_map(|moves| scopes.iter().map(move |scope| (moves, *scope)));
     let killed = searches.find_map(|(moves, (name, scope))| {
         arm(Some(mutant));
         let bounds = Bounds { moves, jobs, ..Bounds::default() };
-        let End::Violated(plan, _) = explore(scope, &bounds, &|_| started.elapsed() < PATIENCE).end else {
+        let End::Violated(plan, _) = explore(scope, &bounds, &|_| started.elapsed() < PATIENCE).end
+        else {
             return None;
         };
         // The schedule has to show it, too, and has to pass without the mutant.

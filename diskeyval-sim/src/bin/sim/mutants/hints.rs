@@ -22,7 +22,8 @@ const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/schedules");
 pub(super) enum Case {
     /// Written `12`, or with its kind of run: `discovery:12`.
     Seed(u64),
-    /// A kept schedule: `file:NAME`, or `file:NAME@12` with another noise than its own. `file:./NAME` lies beside the hints.
+    /// A kept schedule: `file:NAME`, or `file:NAME@12` with another noise than its own.
+    /// `file:./NAME` lies beside the hints.
     Schedule { name: String, noise: Option<u64> },
     /// Written `image:12` or `rot:12`.
     Disk(By, u64),
@@ -50,13 +51,20 @@ impl Hints {
     pub(super) fn of(&self, mutant: Mutant) -> Result<Option<Case>, Failure> {
         let Some(place) = self.place(mutant) else { return Ok(None) };
         let word = self.lines[place].split_whitespace().nth(1).unwrap_or_default();
-        Case::parse(&word.replace("file:./", &format!("file:{}", self.folder))).map(Some).ok_or_else(|| {
-            let why = format!("line {}: {word:?} is no hint", place + 1);
-            Failure::of_input(&self.file, why, "use a seed, image:N, rot:N, file:NAME or file:NAME@NOISE")
-        })
+        Case::parse(&word.replace("file:./", &format!("file:{}", self.folder)))
+            .map(Some)
+            .ok_or_else(|| {
+                let why = format!("line {}: {word:?} is no hint", place + 1);
+                Failure::of_input(
+                    &self.file,
+                    why,
+                    "use a seed, image:N, rot:N, file:NAME or file:NAME@NOISE",
+                )
+            })
     }
 
-    /// Replaces or adds the line of a mutant. Writes the file at once, so that an interrupted search loses nothing.
+    /// Replaces or adds the line of a mutant. Writes the file at once, so that an interrupted
+    /// search loses nothing.
     pub(super) fn renew(&mut self, mutant: Mutant, line: String) -> Result<(), Failure> {
         let line = line.replace(&format!("file:{}", self.folder), "file:./");
         match self.place(mutant) {
@@ -74,8 +82,10 @@ impl Hints {
             name.insert_str(0, &self.folder);
         }
         let file = Path::new(SCHEDULES).join(&name);
-        let text =
-            with_comment(plan, &format!("The hint of the mutant `{}`: {}", mutant.name(), mutant.what()));
+        let text = with_comment(
+            plan,
+            &format!("The hint of the mutant `{}`: {}", mutant.name(), mutant.what()),
+        );
         fs::write(&file, text).map_err(|error| Failure::of_file(&file, error))?;
         Ok(Case::Schedule { name, noise: None })
     }
@@ -98,7 +108,9 @@ impl Case {
             Some(("image", number)) => Some(Case::Disk(By::Images, number.parse().ok()?)),
             Some(("rot", number)) => Some(Case::Disk(By::Rot, number.parse().ok()?)),
             Some(("file", rest)) => Some(match rest.split_once('@') {
-                Some((name, noise)) => Case::Schedule { name: name.into(), noise: Some(noise.parse().ok()?) },
+                Some((name, noise)) => {
+                    Case::Schedule { name: name.into(), noise: Some(noise.parse().ok()?) }
+                }
                 None => Case::Schedule { name: rest.into(), noise: None },
             }),
             _ => word.parse().ok().map(|Seed(seed)| Case::Seed(seed)),

@@ -26,7 +26,8 @@ pub(super) enum Space {
     One(Case),
     /// As `sim hunt` runs them: some standard seeds have a further run of another kind.
     Seeds(Range<u64>),
-    /// A kept schedule with each of these numbers added to its noise. The high bits stay, since they say which programs run.
+    /// A kept schedule with each of these numbers added to its noise. The high bits stay, since
+    /// they say which programs run.
     Noises(String, Range<u64>),
     Disk(By),
 }
@@ -82,7 +83,8 @@ pub(super) enum Fate {
 }
 
 impl Search {
-    /// Searches one space after the other, each on all threads. A hint is tried whatever the time limit is.
+    /// Searches one space after the other, each on all threads. A hint is tried whatever the time
+    /// limit is.
     pub(super) fn through(&self, spaces: Vec<Space>) -> Result<Fate, Failure> {
         let limit = TimeLimit::start(self.search_for);
         let mut all_hits = 0;
@@ -103,7 +105,10 @@ impl Search {
                     let Some(also) = self.violated(&case)? else {
                         return Ok(Fate::Killed(Killed { case, rule, hits }));
                     };
-                    say(format_args!("{:<30} {case} violates {also} without the mutant", self.mutant.name()));
+                    say(format_args!(
+                        "{:<30} {case} violates {also} without the mutant",
+                        self.mutant.name()
+                    ));
                     unsound += 1;
                 }
             }
@@ -150,7 +155,8 @@ impl Search {
         })
     }
 
-    /// Returns the first values of the noise with which a schedule violates a rule, and the first step that was not tried.
+    /// Returns the first values of the noise with which a schedule violates a rule, and the first
+    /// step that was not tried.
     fn scan_noises(
         &self,
         name: &str,
@@ -163,7 +169,8 @@ impl Search {
         let failed = in_parts(self.jobs, |_| {
             let mut plan = plan.clone();
             while !is_found.load(Ordering::Relaxed) && limit.has_time() {
-                let step = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|step| *step < steps.end)?;
+                let step =
+                    Some(next.fetch_add(1, Ordering::Relaxed)).filter(|step| *step < steps.end)?;
                 let noise = own.wrapping_add(step);
                 plan.setting.noise = noise;
                 if run_without(&plan, Wanted::default(), &self.off).violation.is_some() {

@@ -12,7 +12,9 @@ impl Clients {
     pub(super) fn is_write_of_observer(&mut self, sent: &Sent, told: &Told) -> bool {
         let revision = told.revision();
         let is_right = match (sent, told) {
-            (Sent::Command(command), Told::Command(outcome)) => self.store.is_outcome_of(command, outcome),
+            (Sent::Command(command), Told::Command(outcome)) => {
+                self.store.is_outcome_of(command, outcome)
+            }
             _ => self
                 .store
                 .decision(revision)

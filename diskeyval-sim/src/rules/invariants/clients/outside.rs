@@ -21,8 +21,8 @@ pub(super) struct Outside {
 #[derive(Clone, Debug, Hash)]
 pub(in crate::rules::invariants) struct Pending {
     client: u64,
-    /// The number of this request, and that of the oldest write of the client that was pending at the time, which may be this
-    /// one.
+    /// The number of this request, and that of the oldest write of the client that was pending at
+    /// the time, which may be this one.
     question: u64,
     oldest: u64,
     asked: Asked,
@@ -54,7 +54,8 @@ impl Clients {
         self.outside.seen.get(&client).copied().unwrap_or(0)
     }
 
-    /// The process of a client has died. The outcome of its writes is unknown, and the next process has seen nothing.
+    /// The process of a client has died. The outcome of its writes is unknown, and the next process
+    /// has seen nothing.
     pub(crate) fn client_ended(&mut self, client: u64) {
         for (_, pending) in self.client_leaves(client) {
             self.outside.is_unknown(&pending);
@@ -65,7 +66,8 @@ impl Clients {
         }
     }
 
-    /// A client goes on with another cluster, where nothing of this one holds. Returns its unanswered requests.
+    /// A client goes on with another cluster, where nothing of this one holds. Returns its
+    /// unanswered requests.
     pub(crate) fn client_leaves(&mut self, client: u64) -> Vec<(Ticket, Pending)> {
         self.outside.seen.remove(&client);
         self.outside.pending.extract_if(.., |_, pending| pending.client == client).collect()
@@ -93,7 +95,8 @@ impl Clients {
         findings: &mut Findings,
     ) {
         let Some(pending) = self.outside.pending.remove(&ticket) else {
-            return findings.broken("V2", || format!("c{client} answers the request {ticket} again"));
+            return findings
+                .broken("V2", || format!("c{client} answers the request {ticket} again"));
         };
         let seen = match (&pending.asked, answer) {
             (Asked::Write(sent), Answer::Batched(result)) => {
@@ -105,7 +108,9 @@ impl Clients {
                 if at.is_none() {
                     findings.broken("C2", || {
                         let found = super::Found(found.as_ref());
-                        format!("c{client} reads {found}, but no state from {from} on has this value")
+                        format!(
+                            "c{client} reads {found}, but no state from {from} on has this value"
+                        )
                     });
                 }
                 at
@@ -122,16 +127,26 @@ impl Clients {
                 if view.revision() < from || !self.has_been(view) {
                     findings.broken("C2", || {
                         let revision = view.revision();
-                        format!("c{client} gets other keys than those of revision {revision}, or older ones than of {from}")
+                        format!(
+                            "c{client} gets other keys than those of revision {revision}, or \
+                             older ones than of {from}"
+                        )
                     });
                 }
                 Some(view.revision())
             }
-            (Asked::Watch(range, after), Answer::Watched(Ok(Watched::Updates { updates, position }))) => {
+            (
+                Asked::Watch(range, after),
+                Answer::Watched(Ok(Watched::Updates { updates, position })),
+            ) => {
                 if !self.are_all_updates(range, *after, updates, *position) {
                     findings.broken("W1", || {
-                        let revisions: Vec<u64> = updates.iter().map(|update| update.revision).collect();
-                        format!("c{client} gets the updates {revisions:?} of a watch after {after}, up to {position}")
+                        let revisions: Vec<u64> =
+                            updates.iter().map(|update| update.revision).collect();
+                        format!(
+                            "c{client} gets the updates {revisions:?} of a watch after {after}, \
+                             up to {position}"
+                        )
                     });
                 }
                 updates.last().map(|update| update.revision)
@@ -190,7 +205,10 @@ impl Clients {
         match decision {
             Some(decision) => decision.told = true,
             None => findings.broken("C1", || {
-                format!("c{client} gets a result of revision {revision}, where its write did not take effect")
+                format!(
+                    "c{client} gets a result of revision {revision}, where its write did not take \
+                     effect"
+                )
             }),
         }
         Some(revision)
@@ -210,7 +228,9 @@ impl Outside {
 
     /// Returns the writes with an unknown outcome that came before a write that was now answered.
     fn settle(&mut self, pending: &Pending) -> BTreeMap<u64, super::WriteId> {
-        let Some(unknown) = self.unknown_outcomes.get_mut(&pending.client) else { return BTreeMap::new() };
+        let Some(unknown) = self.unknown_outcomes.get_mut(&pending.client) else {
+            return BTreeMap::new();
+        };
         let later = unknown.split_off(&pending.oldest);
         core::mem::replace(unknown, later)
     }

@@ -38,8 +38,8 @@ impl Clients {
         findings: &mut Findings,
     ) {
         let Life { before, applied, .. } = self.lives[node];
-        // A node answers reads from its own state, which never goes back and includes the writes that it has
-        // answered.
+        // A node answers reads from its own state, which never goes back and includes the writes
+        // that it has answered.
         if self.store.found_at(key, found, before, applied).is_none() {
             findings.broken("E7", || {
                 let node = name(node);
@@ -66,18 +66,22 @@ impl Clients {
                 Some(at) => self.seen = self.seen.max(at),
                 None => findings.broken("E1", || {
                     format!(
-                        "{} reads {}, but {seen} was visible before the read started, and no state from there to {committed} has this value",
+                        "{} reads {}, but {seen} was visible before the read started, and no \
+                         state from there to {committed} has this value",
                         name(node),
                         Found(found)
                     )
                 }),
             }
             if self.store.found_at(key, found, before, committed).is_none() {
-                // A leader that a majority has confirmed knows everything that is committed, whether any
-                // client has seen it or not.
+                // A leader that a majority has confirmed knows everything that is committed,
+                // whether any client has seen it or not.
                 findings.broken("E8", || {
                     let node = name(node);
-                    format!("{node} reads {}, but {before} was committed before the request", Found(found))
+                    format!(
+                        "{node} reads {}, but {before} was committed before the request",
+                        Found(found)
+                    )
                 });
             }
         }

@@ -1,4 +1,5 @@
-//! Shows that every rule about answers and events can be violated, with hand-made answers of two nodes.
+//! Shows that every rule about answers and events can be violated, with hand-made answers of two
+//! nodes.
 
 use diskeyval_core::{ClusterId, Command, Incarnation, Outcome, Refusal};
 use diskeyval_proto::inspect::What;
@@ -39,14 +40,17 @@ fn change(value: &'static str, revision: u64) -> Event {
 impl Script {
     /// Creates two nodes. The first has opened the session 2, the second the session 3.
     fn new() -> Script {
-        let names: Vec<NodeId> = (0..2).map(|node| NodeId::new(&name(node)).expect("a good name")).collect();
+        let names: Vec<NodeId> =
+            (0..2).map(|node| NodeId::new(&name(node)).expect("a good name")).collect();
         let mut clients = Clients::new(&names);
         let mut findings = Findings::default();
         let seats = names.iter().map(|name| (name.clone(), Some(Incarnation(1)))).collect();
         clients.committed(&What::Genesis { cluster: ClusterId(1), seats }, &mut findings);
         for node in names {
-            clients
-                .committed(&What::OpenSession { node, incarnation: Incarnation(1), boot: 1 }, &mut findings);
+            clients.committed(
+                &What::OpenSession { node, incarnation: Incarnation(1), boot: 1 },
+                &mut findings,
+            );
         }
         Script { clients, comparisons: Comparisons::default(), findings, tickets: 0 }
     }
@@ -67,7 +71,8 @@ impl Script {
 
     /// Commits a write of the first node as the next entry.
     fn commit(&mut self, seq: u64, command: Command) {
-        self.clients.committed(&What::Write { session: 2, seq, floor: 1, command }, &mut self.findings);
+        self.clients
+            .committed(&What::Write { session: 2, seq, floor: 1, command }, &mut self.findings);
     }
 
     fn apply(&mut self, node: usize, applied: u64) {
@@ -257,8 +262,11 @@ fn e9_writes_of_a_former_process_are_settled_by_the_next() {
 #[test]
 fn e5_a_mismatch_has_no_effect() {
     let mut script = Script::new();
-    let swap =
-        Command::CompareAndSet { key: bytes("k"), expect: diskeyval_core::Expect::Absent, value: bytes("a") };
+    let swap = Command::CompareAndSet {
+        key: bytes("k"),
+        expect: diskeyval_core::Expect::Absent,
+        value: bytes("a"),
+    };
     let ticket = script.write(0, swap.clone());
     script.commit(1, swap);
     script.apply(0, 4);
@@ -355,8 +363,8 @@ fn v2_a_node_answers_the_writes_that_it_has_applied() {
     script.legal();
 }
 
-/// A confirmed leader knows everything that is committed, and so does a reader, even if no other client has
-/// seen it.
+/// A confirmed leader knows everything that is committed, and so does a reader, even if no other
+/// client has seen it.
 #[test]
 fn e8_a_linearizable_read_includes_everything_committed() {
     let mut script = Script::new();

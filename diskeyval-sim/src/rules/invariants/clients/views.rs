@@ -40,27 +40,34 @@ impl Clients {
         findings: &mut Findings,
     ) {
         let (Life { before, applied, .. }, revision) = (self.lives[node], view.revision());
-        let is_right = view
-            .iter()
-            .all(|(key, found)| self.store.found_at(key, Some(found), revision, revision).is_some());
-        if !(before..=applied).contains(&revision) || !is_right || view.len() != self.store.keys_at(revision)
+        let is_right = view.iter().all(|(key, found)| {
+            self.store.found_at(key, Some(found), revision, revision).is_some()
+        });
+        if !(before..=applied).contains(&revision)
+            || !is_right
+            || view.len() != self.store.keys_at(revision)
         {
             findings.broken("E7", || {
                 let node = name(node);
-                format!("{node} returns keys that differ from the state at revision {revision}; it has applied {before} to {applied}")
+                format!(
+                    "{node} returns keys that differ from the state at revision {revision}; it \
+                     has applied {before} to {applied}"
+                )
             });
         }
         if revision < then.oldest_state(read) {
             findings.broken("E8", || {
                 let (node, before) = (name(node), then.committed);
                 format!(
-                    "{node} returns its keys at revision {revision}, but {before} was committed before the request"
+                    "{node} returns its keys at revision {revision}, but {before} was committed \
+                     before the request"
                 )
             });
         }
     }
 
-    /// Checks the next page of a scan. The first one may be no older than the revision `from`. Returns its revision.
+    /// Checks the next page of a scan. The first one may be no older than the revision `from`.
+    /// Returns its revision.
     pub(super) fn check_page(
         &mut self,
         who: &str,
@@ -74,24 +81,34 @@ impl Clients {
         let [is_reversed, has_keys_only] =
             [Scan::reversed, Scan::keys_only].map(|set| id_of(set(scan.clone())) == id);
         let before = self.scans.0.get(&id).cloned();
-        let is_same_state = before.as_ref().map_or(page.revision >= from, |(at, _)| *at == page.revision);
+        let is_same_state =
+            before.as_ref().map_or(page.revision >= from, |(at, _)| *at == page.revision);
         let is_after = |key: &Bytes| {
-            before.as_ref().is_none_or(|(_, last)| if is_reversed { key < last } else { key > last })
+            before
+                .as_ref()
+                .is_none_or(|(_, last)| if is_reversed { key < last } else { key > last })
         };
-        let mut rest: Vec<_> =
-            self.store.found_all(page.revision, |key| scan.range().contains(key) && is_after(key)).collect();
+        let mut rest: Vec<_> = self
+            .store
+            .found_all(page.revision, |key| scan.range().contains(key) && is_after(key))
+            .collect();
         if is_reversed {
             rest.reverse();
         }
         rest.iter_mut().filter(|_| has_keys_only).for_each(|(_, found)| found.value.clear());
         let mut expected = rest.into_iter();
-        let are_next = page.pairs.iter().all(|(key, found)| expected.next() == Some((key, found.clone())));
+        let are_next =
+            page.pairs.iter().all(|(key, found)| expected.next() == Some((key, found.clone())));
         // A scan that only counts has no pairs.
-        let is_whole = page.next.is_some() || (page.pairs.len() + expected.count()) as u64 == page.count;
+        let is_whole =
+            page.next.is_some() || (page.pairs.len() + expected.count()) as u64 == page.count;
         if !(is_same_state && are_next && is_whole) {
             findings.broken("C5", || {
                 let (revision, pairs) = (page.revision, page.pairs.len());
-                format!("{who} gets a page of {pairs} keys at revision {revision}, which does not follow {before:?}")
+                format!(
+                    "{who} gets a page of {pairs} keys at revision {revision}, which does not \
+                     follow {before:?}"
+                )
             });
         }
         if let (Some(next), Some((last, _))) = (&page.next, page.pairs.last()) {

@@ -14,7 +14,8 @@ impl Facts {
         let Some(place) = self.tree.at(self.nodes[at].now.last, vitals.commit.0) else { return };
         // A leader that commits its own removal is no longer the leader at the end of its turn.
         let before = self.nodes[at].vitals;
-        let has_led = before.role == RaftRole::Leader && before.term == vitals.term && self.is_out(at);
+        let has_led =
+            before.role == RaftRole::Leader && before.term == vitals.term && self.is_out(at);
         let leads = vitals.role == RaftRole::Leader || has_led;
         if leads {
             self.comparisons.commits += 1;
@@ -30,23 +31,32 @@ impl Facts {
             }
         } else if index > 0 && self.committed_entry(index) != Some(place) {
             findings.broken("S7", || {
-                format!("{} has committed another log up to entry {index} than the other nodes", name(at))
+                format!(
+                    "{} has committed another log up to entry {index} than the other nodes",
+                    name(at)
+                )
             });
         }
     }
 
-    /// Checks that a leader commits by an entry of its own term that a majority of the members holds durably.
+    /// Checks that a leader commits by an entry of its own term that a majority of the members
+    /// holds durably.
     fn check_majority(&self, at: usize, place: Place, findings: &mut Findings) {
         let now = self.nodes[at].now;
         let entry = self.tree.entry(place);
         if entry.term != now.term {
             findings.broken("S9", || {
                 let (node, term) = (name(at), now.term);
-                format!("{node} leads term {term}, but commits by counting copies of entry {}@{}, which is of an earlier term", entry.index, entry.term)
+                format!(
+                    "{node} leads term {term}, but commits by counting copies of entry {}@{}, \
+                     which is of an earlier term",
+                    entry.index, entry.term
+                )
             });
         }
         let configuration = self.tree.entry(now.last).configuration;
-        // The majority may have been counted before the leader proposed another membership in the same turn.
+        // The majority may have been counted before the leader proposed another membership in the
+        // same turn.
         let held = self.majority_holds(configuration, place)
             || (configuration != self.configuration_before
                 && self.majority_holds(self.configuration_before, place));
@@ -76,7 +86,8 @@ impl Facts {
             return findings.broken("S7", || {
                 let index = self.tree.index(place);
                 format!(
-                    "{} commits up to {index}, but its log differs from the one that is committed up to {known}",
+                    "{} commits up to {index}, but its log differs from the one that is committed \
+                     up to {known}",
                     name(at)
                 )
             });
@@ -84,7 +95,8 @@ impl Facts {
         self.committed.extend(fresh.into_iter().rev());
     }
 
-    /// Checks the match index of a leader for its `nth` follower, if it has changed. `events` are those of the turn.
+    /// Checks the match index of a leader for its `nth` follower, if it has changed. `events` are
+    /// those of the turn.
     pub(crate) fn check_match_index(
         &mut self,
         at: usize,
@@ -100,17 +112,29 @@ impl Facts {
         }
         if belief.next <= belief.matched {
             findings.broken("S10", || {
-                let (leader, peer, next, matched) = (name(at), belief.peer, belief.next, belief.matched);
-                format!("{leader} would send entry {next} to {peer}, which has acknowledged up to {matched}")
+                let (leader, peer, next, matched) =
+                    (name(at), belief.peer, belief.next, belief.matched);
+                format!(
+                    "{leader} would send entry {next} to {peer}, which has acknowledged up to \
+                     {matched}"
+                )
             });
         }
-        let former = node.beliefs.iter().find(|(incarnation, _)| *incarnation == belief.incarnation);
-        // A leader forgets the match index when another incarnation connects, even if the former one is back in the same turn.
-        let is_link = |event: &&Event| matches!(event, Event::LinkUp { peer } if peer == belief.peer);
+        let former =
+            node.beliefs.iter().find(|(incarnation, _)| *incarnation == belief.incarnation);
+        // A leader forgets the match index when another incarnation connects, even if the former
+        // one is back in the same turn.
+        let is_link =
+            |event: &&Event| matches!(event, Event::LinkUp { peer } if peer == belief.peer);
         let has_forgotten = || belief.matched.0 == 0 && events.iter().filter(is_link).count() > 1;
         if former.is_some_and(|(_, matched)| *matched > belief.matched.0) && !has_forgotten() {
             findings.broken("S10", || {
-                format!("{} lowers the match index of {} to {}", name(at), belief.peer, belief.matched)
+                format!(
+                    "{} lowers the match index of {} to {}",
+                    name(at),
+                    belief.peer,
+                    belief.matched
+                )
             });
         }
         let now = node.now;
@@ -123,7 +147,9 @@ impl Facts {
         {
             findings.broken("S10", || {
                 let (leader, peer, matched) = (name(at), belief.peer, belief.matched);
-                format!("{leader} has the match index {matched} for {peer}, which is not durable there")
+                format!(
+                    "{leader} has the match index {matched} for {peer}, which is not durable there"
+                )
             });
         }
     }
@@ -139,8 +165,8 @@ impl Facts {
         beliefs.extend(told);
     }
 
-    /// Returns whether a durable log equals another up to an index, or did so when its node left that term:
-    /// an acknowledgement may arrive late.
+    /// Returns whether a durable log equals another up to an index, or did so when its node left
+    /// that term: an acknowledgement may arrive late.
     pub(super) fn has_agreed(&self, storage: usize, term: u64, log: Place, matched: u64) -> bool {
         let storage = &self.storages[storage];
         let durable = if storage.durable.term > term {

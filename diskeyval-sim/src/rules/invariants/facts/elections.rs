@@ -28,8 +28,15 @@ impl Facts {
         self.leaderships.get(&term)?.iter().find(|leadership| Some(leadership.storage) == storage)
     }
 
-    pub(super) fn leadership_mut(&mut self, term: u64, storage: Option<usize>) -> Option<&mut Leadership> {
-        self.leaderships.get_mut(&term)?.iter_mut().find(|leadership| Some(leadership.storage) == storage)
+    pub(super) fn leadership_mut(
+        &mut self,
+        term: u64,
+        storage: Option<usize>,
+    ) -> Option<&mut Leadership> {
+        self.leaderships
+            .get_mut(&term)?
+            .iter_mut()
+            .find(|leadership| Some(leadership.storage) == storage)
     }
 
     /// Returns the leaderships of a term.
@@ -53,8 +60,9 @@ impl Facts {
     pub(super) fn becomes_leader(&mut self, at: usize, findings: &mut Findings) {
         let now = self.nodes[at].now;
         let Some(storage) = self.nodes[at].storage else {
-            return findings
-                .broken("S1", || format!("{} leads term {} without an incarnation", name(at), now.term));
+            return findings.broken("S1", || {
+                format!("{} leads term {} without an incarnation", name(at), now.term)
+            });
         };
         self.comparisons.elections += 1;
         let by_name = self.tree.entry(now.last).configuration == EMPTY;
@@ -63,13 +71,15 @@ impl Facts {
         self.check_elected(at, findings);
         self.check_complete(at, findings);
         let first = self.tree.index(now.last) + 1;
-        let leadership = Leadership { node: at, storage, first, last: now.last, vouched: 0, by_name };
+        let leadership =
+            Leadership { node: at, storage, first, last: now.last, vouched: 0, by_name };
         self.leaderships.entry(now.term).or_default().push(leadership);
     }
 
-    /// Checks that a term has one leader. The exception is a bootstrap: a node that loses its disk before
-    /// that is complete may vote again, by its name, so that two nodes may be elected to bootstrap. Their two
-    /// clusters never mix (see S12). The same holds for a bootstrapping node that has died with its genesis.
+    /// Checks that a term has one leader. The exception is a bootstrap: a node that loses its disk
+    /// before that is complete may vote again, by its name, so that two nodes may be elected to
+    /// bootstrap. Their two clusters never mix (see S12). The same holds for a bootstrapping node
+    /// that has died with its genesis.
     fn check_only_leader(&self, at: usize, term: u64, by_name: bool, findings: &mut Findings) {
         let others = self.leaderships.get(&term).map_or(&[][..], Vec::as_slice);
         let wiped = self.storages.iter().any(|storage| {
@@ -78,15 +88,17 @@ impl Facts {
                 .is_none_or(|of| self.storages[of].incarnation != storage.incarnation)
         });
         for other in others {
-            if !(by_name && other.by_name && wiped || self.founds_again(at, other.node, other.last)) {
-                findings
-                    .broken("S1", || format!("{} and {} both lead term {term}", name(other.node), name(at)));
+            if !(by_name && other.by_name && wiped || self.founds_again(at, other.node, other.last))
+            {
+                findings.broken("S1", || {
+                    format!("{} and {} both lead term {term}", name(other.node), name(at))
+                });
             }
         }
     }
 
-    /// Checks that no learner leads, unless it was a voter before the last change in its log: its vote may
-    /// still be needed.
+    /// Checks that no learner leads, unless it was a voter before the last change in its log: its
+    /// vote may still be needed.
     fn check_no_learner(&self, at: usize, findings: &mut Findings) {
         let configuration = self.tree.entry(self.nodes[at].now.last).configuration;
         let before = self.tree.entry(self.tree.parent(configuration)).configuration;
@@ -95,7 +107,8 @@ impl Facts {
             let members = self.members(place);
             members.is_some_and(|members| members.halves().flatten().any(is_it))
         };
-        let learns = self.members(configuration).is_some_and(|members| members.learners().iter().any(is_it));
+        let learns =
+            self.members(configuration).is_some_and(|members| members.learners().iter().any(is_it));
         if learns && !votes(configuration) && !votes(before) {
             findings.broken("S1", || {
                 let (node, term) = (name(at), self.nodes[at].now.term);
@@ -120,7 +133,11 @@ impl Facts {
         };
         if !is_elected {
             findings.broken("S1", || {
-                format!("{} leads term {} without the durable votes of a majority", name(at), now.term)
+                format!(
+                    "{} leads term {} without the durable votes of a majority",
+                    name(at),
+                    now.term
+                )
             });
         }
     }
@@ -133,11 +150,15 @@ impl Facts {
             Some((_, term)) if *term < now.term => self.committed.len(),
             _ => self.committed.partition_point(|(_, term)| *term < now.term),
         };
-        let Some((place, _)) = earlier.checked_sub(1).and_then(|at| self.committed.get(at)) else { return };
+        let Some((place, _)) = earlier.checked_sub(1).and_then(|at| self.committed.get(at)) else {
+            return;
+        };
         if !self.tree.holds(now.last, *place) {
             findings.broken("S8", || {
                 let (node, term, index) = (name(at), now.term, self.tree.index(*place));
-                format!("{node} leads term {term}, but its log lacks committed entries up to {index}")
+                format!(
+                    "{node} leads term {term}, but its log lacks committed entries up to {index}"
+                )
             });
         }
     }

@@ -17,11 +17,18 @@ pub(crate) enum Follows<'r> {
 
 impl Facts {
     /// Checks an entry that a node appends to its log.
-    pub(super) fn appended(&mut self, at: usize, index: u64, bytes: &Bytes, findings: &mut Findings) {
+    pub(super) fn appended(
+        &mut self,
+        at: usize,
+        index: u64,
+        bytes: &Bytes,
+        findings: &mut Findings,
+    ) {
         let now = self.nodes[at].now;
         let last = self.tree.index(now.last);
         if index != last + 1 {
-            findings.broken("S6", || format!("{} appends entry {index} after entry {last}", name(at)));
+            findings
+                .broken("S6", || format!("{} appends entry {index} after entry {last}", name(at)));
         }
         let place = match self.tree.find(now.last, bytes) {
             Some(place) => place,
@@ -60,8 +67,10 @@ impl Facts {
             self.check_proposal(at, place, findings);
             return place;
         }
-        // A node that has voted for itself may have been elected in this turn. Its first entry shows that.
-        let leads = term == now.term && (self.has_led_term(at) || now.vote == Some(self.namesake(at)));
+        // A node that has voted for itself may have been elected in this turn. Its first entry
+        // shows that.
+        let leads =
+            term == now.term && (self.has_led_term(at) || now.vote == Some(self.namesake(at)));
         if leads {
             self.leads(at, findings);
             self.check_own(at, index, findings);
@@ -86,7 +95,8 @@ impl Facts {
             findings.broken("S6", || {
                 let last = self.tree.index(leadership.last);
                 format!(
-                    "{} leads term {} and has appended up to {last}, but appends entry {index} again",
+                    "{} leads term {} and has appended up to {last}, but appends entry {index} \
+                     again",
                     name(at),
                     now.term
                 )
@@ -96,9 +106,9 @@ impl Facts {
 
     fn check_foreign(&self, at: usize, index: u64, term: u64, findings: &mut Findings) {
         let leaderships = self.leaderships.get(&term).map_or(&[][..], Vec::as_slice);
-        let proposed = leaderships
-            .iter()
-            .find(|leadership| self.tree.index(leadership.last) >= index && leadership.first <= index);
+        let proposed = leaderships.iter().find(|leadership| {
+            self.tree.index(leadership.last) >= index && leadership.first <= index
+        });
         match proposed {
             Some(leadership) => findings.broken("S5", || {
                 let leader = name(leadership.node);
@@ -114,12 +124,21 @@ impl Facts {
     }
 
     /// Checks that a node may truncate its log after an index.
-    pub(super) fn truncated(&mut self, at: usize, after: u64, follows: Follows<'_>, findings: &mut Findings) {
+    pub(super) fn truncated(
+        &mut self,
+        at: usize,
+        after: u64,
+        follows: Follows<'_>,
+        findings: &mut Findings,
+    ) {
         let (now, commit) = (self.nodes[at].now, self.nodes[at].vitals.commit.0);
         self.comparisons.conflicts += 1;
         if after < commit {
             findings.broken("S7", || {
-                format!("{} truncates its log after {after}, but has committed up to {commit}", name(at))
+                format!(
+                    "{} truncates its log after {after}, but has committed up to {commit}",
+                    name(at)
+                )
             });
         }
         let Some(kept) = self.tree.at(now.last, after) else { return };
@@ -132,7 +151,13 @@ impl Facts {
     }
 
     /// Checks that only a proven conflict truncates a log, and never that of a leader.
-    fn check_conflict(&self, at: usize, kept: Place, follows: Follows<'_>, findings: &mut Findings) {
+    fn check_conflict(
+        &self,
+        at: usize,
+        kept: Place,
+        follows: Follows<'_>,
+        findings: &mut Findings,
+    ) {
         let (now, after) = (self.nodes[at].now, self.tree.index(kept));
         if self.has_led_term(at) {
             findings.broken("S6", || {

@@ -1,5 +1,6 @@
-//! Nodes that were forced to start a new cluster because the quorum is lost for good. The new cluster has the
-//! whole state of the node, and begins at a revision that the former cluster never reaches.
+//! Nodes that were forced to start a new cluster because the quorum is lost for good. The new
+//! cluster has the whole state of the node, and begins at a revision that the former cluster never
+//! reaches.
 
 use diskeyval_core::{ClusterId, EntryId, Incarnation};
 use diskeyval_proto::Record;
@@ -19,30 +20,38 @@ impl Facts {
         self.nodes[at].recovers_from = last;
     }
 
-    /// Returns the log from which a node starts a new cluster at `base`: everything in its memory if it runs;
-    /// otherwise what was durable, possibly with more of what was being written. Only after damage may it be
-    /// less, or an earlier log whose truncation was lost.
+    /// Returns the log from which a node starts a new cluster at `base`: everything in its memory
+    /// if it runs; otherwise what was durable, possibly with more of what was being written. Only
+    /// after damage may it be less, or an earlier log whose truncation was lost.
     pub(crate) fn held(&self, at: usize, base: EntryId, findings: &mut Findings) -> Place {
         let node = &self.nodes[at];
         let durable = node.storage.map_or(EMPTY, |storage| self.storages[storage].durable.last);
         let kept = base.index.0.saturating_sub(LEAP);
-        let mut logs = core::iter::once(durable).chain(node.pending.iter().map(|(_, image)| image.last));
+        let mut logs =
+            core::iter::once(durable).chain(node.pending.iter().map(|(_, image)| image.last));
         let is_kept = |last: &Place| self.tree.index(*last) == kept;
         let place = if node.up {
             Some(node.now.last).filter(is_kept)
         } else if node.is_damaged {
-            let earlier = node.storage.into_iter().flat_map(|storage| self.storages[storage].left.values());
-            let mut places = logs.chain(earlier.copied()).filter_map(|last| self.tree.at(last, kept));
+            let earlier =
+                node.storage.into_iter().flat_map(|storage| self.storages[storage].left.values());
+            let mut places =
+                logs.chain(earlier.copied()).filter_map(|last| self.tree.at(last, kept));
             places.find(|place| self.tree.entry(*place).term == node.recovers_from.term.0)
         } else {
-            // Or a leader's snapshot has replaced the log, and the node crashed before it could report that.
-            let taken = self.committed_entry(kept).filter(|place| !self.tree.holds(durable, *place));
+            // Or a leader's snapshot has replaced the log, and the node crashed before it could
+            // report that.
+            let taken =
+                self.committed_entry(kept).filter(|place| !self.tree.holds(durable, *place));
             logs.find(is_kept).or(taken)
         };
         place.unwrap_or_else(|| {
             findings.broken("S12", || {
                 let (node, last) = (name(at), self.tree.index(node.now.last));
-                format!("{node} forces a new cluster after entry {base}, which is not {LEAP} above its last entry {last}")
+                format!(
+                    "{node} forces a new cluster after entry {base}, which is not {LEAP} above \
+                     its last entry {last}"
+                )
             });
             durable
         })
@@ -56,14 +65,16 @@ impl Facts {
     /// Returns the entries of the log that ends here, in order.
     pub(crate) fn log(&self, last: Place) -> Vec<&What> {
         let places = core::iter::successors(Some(last), |place| Some(self.tree.parent(*place)));
-        let mut log: Vec<&What> =
-            places.take_while(|place| *place != EMPTY).map(|place| &self.tree.entry(place).what).collect();
+        let mut log: Vec<&What> = places
+            .take_while(|place| *place != EMPTY)
+            .map(|place| &self.tree.entry(place).what)
+            .collect();
         log.reverse();
         log
     }
 
-    /// Returns the model of the new cluster, whose only node has this incarnation. What of it is durable is
-    /// not known yet.
+    /// Returns the model of the new cluster, whose only node has this incarnation. What of it is
+    /// durable is not known yet.
     pub(crate) fn new_cluster(&self, at: usize, base: EntryId, incarnation: Incarnation) -> Facts {
         let mut next = Facts::new(&self.names, self.founders);
         next.origin = base.index.0.saturating_sub(1);

@@ -1,4 +1,5 @@
-//! Replicas with discovery: nodes that are added during a run, copied disks, and the genesis that a bootstrapping node writes before any election.
+//! Replicas with discovery: nodes that are added during a run, copied disks, and the genesis that a
+//! bootstrapping node writes before any election.
 
 use diskeyval_core::{Incarnation, NodeId};
 use diskeyval_proto::inspect::{Said, What};
@@ -25,11 +26,12 @@ impl Facts {
 
     /// Returns the storages of an incarnation: more than one if a disk was copied.
     pub(super) fn copies_of(&self, incarnation: Incarnation) -> impl Iterator<Item = usize> {
-        (0..self.storages.len()).filter(move |storage| self.storages[*storage].incarnation == incarnation)
+        (0..self.storages.len())
+            .filter(move |storage| self.storages[*storage].incarnation == incarnation)
     }
 
-    /// Returns whether a replica is elected with another genesis than a former bootstrapping node that is down, before any cluster exists. Each
-    /// genesis begins with the first term.
+    /// Returns whether a replica is elected with another genesis than a former bootstrapping node
+    /// that is down, before any cluster exists. Each genesis begins with the first term.
     pub(super) fn founds_again(&self, at: usize, former: usize, its_log: Place) -> bool {
         let genesis = |log: Place| self.tree.at(log, 1);
         self.founders == 0
@@ -38,7 +40,8 @@ impl Facts {
             && genesis(its_log) != genesis(self.nodes[at].now.last)
     }
 
-    /// Returns whether a new entry is the genesis of a replica that bootstraps a cluster in its current term.
+    /// Returns whether a new entry is the genesis of a replica that bootstraps a cluster in its
+    /// current term.
     pub(super) fn founds(&self, at: usize, said: &Said) -> bool {
         let now = self.nodes[at].now;
         self.founders == 0

@@ -1,8 +1,8 @@
 //! Checks memberships: what leaders may propose, and that there is one cluster.
 //!
-//! A voter's slot is bound to an incarnation or unbound, one slot at a time. Learners can be added and
-//! removed at any time. The voters change in two steps; in between, both the old and the new voters need a
-//! majority.
+//! A voter's slot is bound to an incarnation or unbound, one slot at a time. Learners can be added
+//! and removed at any time. The voters change in two steps; in between, both the old and the new
+//! voters need a majority.
 
 use diskeyval_core::{EntryId, Incarnation, NodeId};
 use diskeyval_proto::inspect::{self, What};
@@ -54,7 +54,9 @@ impl Facts {
         }
         match &self.tree.entry(configuration).what {
             What::Genesis { seats, .. } => Some(Members { seats, outgoing: &[], learners: &[] }),
-            What::Members { seats, outgoing, learners } => Some(Members { seats, outgoing, learners }),
+            What::Members { seats, outgoing, learners } => {
+                Some(Members { seats, outgoing, learners })
+            }
             What::Noop
             | What::OpenSession { .. }
             | What::Write { .. }
@@ -63,8 +65,8 @@ impl Facts {
         }
     }
 
-    /// Returns whether each set of voters has a majority whose storages satisfy a condition. An unbound slot
-    /// never does.
+    /// Returns whether each set of voters has a majority whose storages satisfy a condition. An
+    /// unbound slot never does.
     pub(super) fn majority(&self, configuration: Place, is_so: impl Fn(usize) -> bool) -> bool {
         let Some(members) = self.members(configuration) else { return false };
         members.halves().all(|seats| {
@@ -75,7 +77,9 @@ impl Facts {
 
     /// Returns whether a majority holds an entry durably.
     pub(super) fn majority_holds(&self, configuration: Place, entry: Place) -> bool {
-        self.majority(configuration, |storage| self.tree.holds(self.storages[storage].durable.last, entry))
+        self.majority(configuration, |storage| {
+            self.tree.holds(self.storages[storage].durable.last, entry)
+        })
     }
 
     /// Checks a new entry of a leader. What depends on commits is checked at the end of the turn.
@@ -96,19 +100,22 @@ impl Facts {
         }
     }
 
-    /// Checks that the first entry of a log names all initial members, and binds a majority of them,
-    /// including its author.
+    /// Checks that the first entry of a log names all initial members, and binds a majority of
+    /// them, including its author.
     fn check_genesis(&self, at: usize, place: Place, findings: &mut Findings) {
         let What::Genesis { seats, .. } = &self.tree.entry(place).what else {
-            return findings.broken("S12", || format!("the log of {} starts without a genesis", name(at)));
+            return findings
+                .broken("S12", || format!("the log of {} starts without a genesis", name(at)));
         };
         let mut founders = self.names[..self.founders].to_vec();
         founders.small_sort();
-        // With discovery, the bootstrapping node chooses them among the replicas that have answered.
+        // With discovery, the bootstrapping node chooses them among the replicas that have
+        // answered.
         let are_all_bound = seats.iter().all(|(_, bound)| bound.is_some());
         if !(names(seats).eq(&founders) || founders.is_empty() && are_all_bound) {
-            findings
-                .broken("S12", || format!("the genesis of {} does not name the initial members", name(at)));
+            findings.broken("S12", || {
+                format!("the genesis of {} does not name the initial members", name(at))
+            });
         }
         let own = self.nodes[at].storage.map(|storage| self.storages[storage].incarnation);
         let is_in = seats.iter().any(|(id, bound)| *id == self.names[at] && *bound == own);
@@ -128,12 +135,21 @@ impl Facts {
     }
 
     /// Checks that a slot is bound to an incarnation of the node with that name.
-    fn check_bound(&self, at: usize, id: &NodeId, incarnation: Incarnation, findings: &mut Findings) {
+    fn check_bound(
+        &self,
+        at: usize,
+        id: &NodeId,
+        incarnation: Incarnation,
+        findings: &mut Findings,
+    ) {
         let storage = self.storage_of(incarnation).map(|storage| &self.storages[storage]);
-        if !storage.is_some_and(|storage| self.names[storage.node] == *id && storage.durable.is_named) {
+        if !storage
+            .is_some_and(|storage| self.names[storage.node] == *id && storage.durable.is_named)
+        {
             findings.broken("S12", || {
                 format!(
-                    "{} binds the seat of {id} to the incarnation {incarnation}, which {id} does not have",
+                    "{} binds the seat of {id} to the incarnation {incarnation}, which {id} does \
+                     not have",
                     name(at)
                 )
             });
@@ -143,8 +159,9 @@ impl Facts {
     fn check_copy(&self, at: usize, place: Place, findings: &mut Findings) {
         let parent = self.tree.parent(place);
         if self.tree.entry(place).what != self.tree.entry(parent).what {
-            findings
-                .broken("S12", || format!("{} appends a different genesis after that of its log", name(at)));
+            findings.broken("S12", || {
+                format!("{} appends a different genesis after that of its log", name(at))
+            });
         }
     }
 
@@ -175,13 +192,16 @@ impl Facts {
         if is_genesis || !follows {
             findings.broken("S12", || {
                 let index = self.tree.index(place);
-                format!("the members that {} proposes in entry {index} are no valid next step", name(at))
+                format!(
+                    "the members that {} proposes in entry {index} are no valid next step",
+                    name(at)
+                )
             });
         }
     }
 
-    /// Returns whether one voter's slot was bound to an incarnation of its node, or unbound; or learners were
-    /// added, removed or bound. Addresses do not matter.
+    /// Returns whether one voter's slot was bound to an incarnation of its node, or unbound; or
+    /// learners were added, removed or bound. Addresses do not matter.
     fn changes_seats(
         &self,
         at: usize,
@@ -192,7 +212,8 @@ impl Facts {
         if !names(before.seats).eq(names(after.seats)) {
             return false;
         }
-        let changed: Vec<_> = before.seats.iter().zip(after.seats).filter(|(old, new)| old != new).collect();
+        let changed: Vec<_> =
+            before.seats.iter().zip(after.seats).filter(|(old, new)| old != new).collect();
         let is_one_step = match &changed[..] {
             [] => true,
             [((_, None), (id, Some(incarnation)))] => {
@@ -241,24 +262,27 @@ impl Facts {
     /// Returns whether a node is not among the voters according to its own log.
     pub(super) fn is_out(&self, at: usize) -> bool {
         let members = self.members(self.tree.entry(self.nodes[at].now.last).configuration);
-        members
-            .is_some_and(|members| members.halves().all(|seats| bound_of(seats, &self.names[at]).is_none()))
+        members.is_some_and(|members| {
+            members.halves().all(|seats| bound_of(seats, &self.names[at]).is_none())
+        })
     }
 
     /// Returns the members of each committed entry about them, in order.
     fn committed_members(&self) -> impl Iterator<Item = Members<'_>> {
-        let configurations = self.committed.iter().map(|(place, _)| self.tree.entry(*place).configuration);
+        let configurations =
+            self.committed.iter().map(|(place, _)| self.tree.entry(*place).configuration);
         let mut last = EMPTY;
         let changes = configurations.filter(move |now| core::mem::replace(&mut last, *now) != *now);
         changes.filter_map(|configuration| self.members(configuration))
     }
 
-    /// Returns whether the current incarnation of a node was an admitted member, and a later committed entry
-    /// has admitted another one.
+    /// Returns whether the current incarnation of a node was an admitted member, and a later
+    /// committed entry has admitted another one.
     pub(crate) fn was_superseded(&self, at: usize) -> bool {
         let own = self.nodes[at].storage.map(|storage| self.storages[storage].incarnation);
-        let bound =
-            |members: Members<'_>| members.all().find(|(id, _)| *id == self.names[at]).map(|seat| seat.1);
+        let bound = |members: Members<'_>| {
+            members.all().find(|(id, _)| *id == self.names[at]).map(|seat| seat.1)
+        };
         let mut lives = self.committed_members().filter_map(bound);
         lives.any(|bound| bound == own) && lives.any(|bound| bound != own)
     }
@@ -270,15 +294,19 @@ impl Facts {
         parts.any(|is_member| is_member) && parts.any(|is_member| !is_member)
     }
 
-    /// Returns whether an entry rolls back a change of the voters. The change then need not be committed.
+    /// Returns whether an entry rolls back a change of the voters. The change then need not be
+    /// committed.
     fn undoes(&self, place: Place) -> bool {
         let before = self.tree.entry(self.tree.parent(place)).configuration;
-        let (Some(former), Some(now)) = (self.members(before), self.members(place)) else { return false };
+        let (Some(former), Some(now)) = (self.members(before), self.members(place)) else {
+            return false;
+        };
         !former.outgoing.is_empty() && is_undone(former, now)
     }
 
-    /// Checks at the end of a turn that a leader proposes members only after a commit in its own term, and
-    /// while no other such proposal is uncommitted. What was committed in this turn was proposed before it.
+    /// Checks at the end of a turn that a leader proposes members only after a commit in its own
+    /// term, and while no other such proposal is uncommitted. What was committed in this turn was
+    /// proposed before it.
     pub(super) fn check_proposed(&mut self, at: usize, commit: u64, findings: &mut Findings) {
         let first = self
             .leadership(self.nodes[at].now.term, self.nodes[at].storage)
@@ -296,14 +324,19 @@ impl Facts {
             if open > commit && !self.undoes(*place) {
                 findings.broken("S12", || {
                     format!(
-                        "{} appends the membership change {index} while that of entry {open} is not committed",
+                        "{} appends the membership change {index} while that of entry {open} is \
+                         not committed",
                         name(at)
                     )
                 });
             }
             if first.is_none_or(|first| commit < first) {
                 findings.broken("S12", || {
-                    format!("{} appends the membership change {index} before an entry of its own term is committed", name(at))
+                    format!(
+                        "{} appends the membership change {index} before an entry of its own term \
+                         is committed",
+                        name(at)
+                    )
                 });
             }
         }
@@ -311,8 +344,8 @@ impl Facts {
     }
 }
 
-/// Returns whether this begins a change of the voters: the outgoing ones are all previous voters, and every
-/// new one was a learner.
+/// Returns whether this begins a change of the voters: the outgoing ones are all previous voters,
+/// and every new one was a learner.
 fn begins(before: Members<'_>, after: Members<'_>) -> bool {
     let is_known = |(id, bound): &(NodeId, Option<Incarnation>)| match bound_of(before.seats, id) {
         Some(seat) => seat == *bound,
@@ -325,17 +358,21 @@ fn begins(before: Members<'_>, after: Members<'_>) -> bool {
         && after.learners.iter().eq(before.learners.iter().filter(learns))
 }
 
-/// Returns whether the incoming voters are in force. The learners stay, and a former voter may become one.
+/// Returns whether the incoming voters are in force. The learners stay, and a former voter may
+/// become one.
 fn ends(before: Members<'_>, after: Members<'_>) -> bool {
     let is_demoted = |seat: &&(NodeId, Option<Incarnation>)| {
         before.outgoing.contains(seat) && bound_of(before.seats, &seat.0).is_none()
     };
-    after.seats == before.seats && after.learners.iter().filter(|seat| !is_demoted(seat)).eq(before.learners)
+    after.seats == before.seats
+        && after.learners.iter().filter(|seat| !is_demoted(seat)).eq(before.learners)
 }
 
-/// Returns whether the previous voters are restored. A node that was to become a voter may be a learner
-/// again.
+/// Returns whether the previous voters are restored. A node that was to become a voter may be a
+/// learner again.
 fn is_undone(before: Members<'_>, after: Members<'_>) -> bool {
     let is_known = |seat: &(NodeId, Option<Incarnation>)| before.all().any(|known| known == seat);
-    after.seats == before.outgoing && after.outgoing.is_empty() && after.learners.iter().all(is_known)
+    after.seats == before.outgoing
+        && after.outgoing.is_empty()
+        && after.learners.iter().all(is_known)
 }

@@ -1,4 +1,5 @@
-//! Shows that every rule about the cluster's state can be violated, with hand-made steps of three nodes.
+//! Shows that every rule about the cluster's state can be violated, with hand-made steps of three
+//! nodes.
 
 mod elections;
 mod members;
@@ -158,7 +159,8 @@ impl Script {
         (self.numbers[node], self.commits[node], self.leads[node]) = (0, 0, false);
     }
 
-    /// A node becomes a candidate, others vote for it, and it begins its term as leader with this entry.
+    /// A node becomes a candidate, others vote for it, and it begins its term as leader with this
+    /// entry.
     fn elect(&mut self, node: usize, term: u64, voters: &[usize], opening: &[u8]) {
         self.leads = [false; 3];
         self.keep(node, &[ballot(term, Some(node))]);
@@ -325,7 +327,8 @@ fn d3_a_node_resets_only_with_permission() {
 
 #[test]
 fn s13_a_snapshot_replaces_only_committed_entries() {
-    let base = |index, term| Record::Base { last: EntryId { index: Index(index), term: Term(term) } };
+    let base =
+        |index, term| Record::Base { last: EntryId { index: Index(index), term: Term(term) } };
     let mut script = Script::founded();
     script.restart(1, &[Record::Incarnation(incarnation(1)), ballot(1, Some(0)), base(2, 1)]);
     script = script.legal();
@@ -452,7 +455,9 @@ fn s7_a_follower_is_not_the_first_to_commit_unless_its_leader_has_vouched() {
     script.commit(1, 3);
     script.breaks("S7");
     let mut script = Script::founded();
-    script.next_breaks("S7", |script| script.say(0, 1, Claim::Commit { term: Term(1), commit: Index(3) }));
+    script.next_breaks("S7", |script| {
+        script.say(0, 1, Claim::Commit { term: Term(1), commit: Index(3) })
+    });
 }
 
 fn stored(term: u64, index: u64) -> Claim {
@@ -522,7 +527,9 @@ fn s10_followers_report_their_log_correctly() {
     script.say(0, 1, Claim::Conflict { term: Term(2), probed: Index(3) });
     script.say(0, 1, appended(2, 2));
     script.next_breaks("S10", |script| script.say(0, 1, appended(2, 3)));
-    script.next_breaks("S10", |script| script.say(0, 1, Claim::Conflict { term: Term(2), probed: Index(2) }));
+    script.next_breaks("S10", |script| {
+        script.say(0, 1, Claim::Conflict { term: Term(2), probed: Index(2) })
+    });
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Checks the messages between nodes: they contain nothing false, and no promise that is not durable yet.
+//! Checks the messages between nodes: they contain nothing false, and no promise that is not
+//! durable yet.
 
 use diskeyval_core::EntryId;
 use diskeyval_proto::inspect::Claim;
@@ -13,7 +14,9 @@ impl Facts {
     /// Checks a message from one node to another. All records of the turn were made before it.
     pub(crate) fn says(&mut self, at: usize, to: usize, claim: &Claim, findings: &mut Findings) {
         let durable = match self.nodes[at].storage {
-            Some(storage) if self.storages[storage].durable.is_named => self.storages[storage].durable,
+            Some(storage) if self.storages[storage].durable.is_named => {
+                self.storages[storage].durable
+            }
             _ => {
                 return findings.broken("S4", || {
                     format!("{} sends messages before its incarnation is durable", name(at))
@@ -30,7 +33,8 @@ impl Facts {
             Claim::VoteReply { term, pre: false, granted: true } => {
                 self.promises_vote(at, to, term.0, findings);
             }
-            Claim::VoteReply { term, pre: false, granted: false } | Claim::Confirmed { term, .. } => {
+            Claim::VoteReply { term, pre: false, granted: false }
+            | Claim::Confirmed { term, .. } => {
                 self.promises_term(at, &durable, term.0, findings);
             }
             Claim::Appended { term, matched } => {
@@ -58,8 +62,8 @@ impl Facts {
                 self.directs(at, term.0, 0, findings);
                 self.check_reset_permission(at, to, findings);
             }
-            // A leader sends a snapshot of what it has applied, so it regards that as committed. A pre-vote
-            // promises nothing, and client requests are checked by what clients see.
+            // A leader sends a snapshot of what it has applied, so it regards that as committed. A
+            // pre-vote promises nothing, and client requests are checked by what clients see.
             Claim::VoteReply { pre: true, .. }
             | Claim::Write { .. }
             | Claim::Refused { .. }
@@ -69,15 +73,18 @@ impl Facts {
         }
     }
 
-    /// Checks that a candidate is a voter by the log that it had then, or was one before the last change of
-    /// members: it may be the only node with the newest log.
+    /// Checks that a candidate is a voter by the log that it had then, or was one before the last
+    /// change of members: it may be the only node with the newest log.
     fn asks_for_votes(&self, at: usize, last: EntryId, findings: &mut Findings) {
         let then = self.tree.at(self.nodes[at].now.last, last.index.0);
-        let Some(then) = then.filter(|place| self.tree.entry(*place).term == last.term.0) else { return };
+        let Some(then) = then.filter(|place| self.tree.entry(*place).term == last.term.0) else {
+            return;
+        };
         let configuration = self.tree.entry(then).configuration;
         let before = self.tree.entry(self.tree.parent(configuration)).configuration;
         let is_among = |seats: &Seats| seats.iter().any(|(id, _)| *id == self.names[at]);
-        let learns = self.members(configuration).is_some_and(|members| is_among(members.learners()));
+        let learns =
+            self.members(configuration).is_some_and(|members| is_among(members.learners()));
         let voted = self.members(before).is_some_and(|members| members.halves().any(is_among));
         if learns && !voted {
             findings.broken("S1", || format!("{} is a learner, but starts an election", name(at)));
@@ -102,20 +109,31 @@ impl Facts {
             let first = *self.granted.entry((storage, term)).or_insert(life);
             if first != life {
                 findings.broken("S2", || {
-                    format!("{} votes for two incarnations of {} in term {term}", name(at), name(candidate))
+                    format!(
+                        "{} votes for two incarnations of {} in term {term}",
+                        name(at),
+                        name(candidate)
+                    )
                 });
             }
         }
         let candidate = self.namesake(candidate);
         match self.votes.get(&(storage, term)) {
             Some(vote) if *vote == candidate => {}
-            None if (now.term, now.vote) == (term, Some(candidate)) => findings.broken("S4", || {
-                let (node, candidate) = (name(at), name(candidate));
-                format!("{node} sends its vote for {candidate} in term {term} before that is durable")
-            }),
+            None if (now.term, now.vote) == (term, Some(candidate)) => {
+                findings.broken("S4", || {
+                    let (node, candidate) = (name(at), name(candidate));
+                    format!(
+                        "{node} sends its vote for {candidate} in term {term} before that is \
+                         durable"
+                    )
+                })
+            }
             vote => findings.broken("S2", || {
                 let (node, candidate, vote) = (name(at), name(candidate), voted(vote.copied()));
-                format!("{node} votes for {candidate} in term {term}, but has already voted for {vote}")
+                format!(
+                    "{node} votes for {candidate} in term {term}, but has already voted for {vote}"
+                )
             }),
         }
     }
@@ -137,20 +155,28 @@ impl Facts {
     /// Checks that the log equals that of the leader of a term.
     fn promises_log(&mut self, at: usize, term: u64, matched: u64, findings: &mut Findings) {
         let storage = self.nodes[at].storage.expect("who speaks has a storage");
-        if matched == 0 || self.leaders_logs(term).any(|log| self.has_agreed(storage, term, log, matched)) {
+        if matched == 0
+            || self.leaders_logs(term).any(|log| self.has_agreed(storage, term, log, matched))
+        {
             return;
         }
         let agrees = |log: Place| {
-            self.tree.at(log, matched).is_some_and(|place| self.tree.holds(self.nodes[at].now.last, place))
+            self.tree
+                .at(log, matched)
+                .is_some_and(|place| self.tree.holds(self.nodes[at].now.last, place))
         };
         if self.leaders_logs(term).any(agrees) {
             findings.broken("S4", || {
-                format!("{} acknowledges up to {matched} in term {term} before that is durable", name(at))
+                format!(
+                    "{} acknowledges up to {matched} in term {term} before that is durable",
+                    name(at)
+                )
             });
         } else {
             findings.broken("S10", || {
                 format!(
-                    "{} acknowledges entries of the leader of term {term} up to {matched}, but its log differs",
+                    "{} acknowledges entries of the leader of term {term} up to {matched}, but \
+                     its log differs",
                     name(at)
                 )
             });
@@ -164,11 +190,14 @@ impl Facts {
             // A message that waited for the disk may refer to an earlier state.
             return;
         }
-        // The reply may have waited for the term to become durable, and the entry arrived meanwhile.
+        // The reply may have waited for the term to become durable, and the entry arrived
+        // meanwhile.
         let entered = self.nodes[at].entered;
         let holds = |log: Place| {
             let place = self.tree.at(log, probed);
-            place.is_some_and(|place| self.tree.holds(now.last, place) && self.tree.holds(entered, place))
+            place.is_some_and(|place| {
+                self.tree.holds(now.last, place) && self.tree.holds(entered, place)
+            })
         };
         if self.leaders_logs(term).any(holds) {
             findings.broken("S10", || {
@@ -184,11 +213,15 @@ impl Facts {
         self.leaderships_of(term).map(|leadership| leadership.last)
     }
 
-    /// Checks that only a leader sends these messages, and that it has committed what it calls committed.
+    /// Checks that only a leader sends these messages, and that it has committed what it calls
+    /// committed.
     fn directs(&self, at: usize, term: u64, commit: u64, findings: &mut Findings) {
         if self.leadership(term, self.nodes[at].storage).is_none() {
             findings.broken("S1", || {
-                format!("{} sends messages as the leader of term {term}, but does not lead it", name(at))
+                format!(
+                    "{} sends messages as the leader of term {term}, but does not lead it",
+                    name(at)
+                )
             });
         }
         if commit > self.nodes[at].vitals.commit.0 {

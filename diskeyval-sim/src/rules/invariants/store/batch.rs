@@ -19,13 +19,17 @@ impl Sent {
         Sent::Batch { batch: batch.clone(), id: WriteId::of_batch(batch) }
     }
 
-    /// Returns `true` if the write of an entry is this one. In a chained transaction, the leader fills in each revision 0.
+    /// Returns `true` if the write of an entry is this one. In a chained transaction, the leader
+    /// fills in each revision 0.
     pub(crate) fn is_logged_as(&self, logged: &Sent) -> bool {
-        let (Sent::Batch { batch: sent, .. }, Sent::Batch { batch: logged, .. }) = (self, logged) else {
+        let (Sent::Batch { batch: sent, .. }, Sent::Batch { batch: logged, .. }) = (self, logged)
+        else {
             return self == logged;
         };
         let is_same = |(op, logged): (Operation, Operation)| match (&op.needs, &logged.needs) {
-            (Needs::Like(Expect::Revision(0)), Needs::Like(Expect::Revision(_))) if has_predecessor(sent) => {
+            (Needs::Like(Expect::Revision(0)), Needs::Like(Expect::Revision(_)))
+                if has_predecessor(sent) =>
+            {
                 op == Operation { needs: Needs::Like(Expect::Revision(0)), ..logged }
             }
             _ => op == logged,
@@ -61,8 +65,8 @@ pub(super) fn has_set_its_value(sent: &Sent, results: &[OpResult]) -> bool {
     first.is_some_and(|first| results.get(first) == Some(&OpResult::Set))
 }
 
-/// Returns whether a node may give this result. No key has the revision of a batch without effect, so a node names another one
-/// where the model has found that.
+/// Returns whether a node may give this result. No key has the revision of a batch without effect,
+/// so a node names another one where the model has found that.
 pub(super) fn fits(results: &[OpResult], told: &BatchResult) -> bool {
     let has_effect = results.iter().any(OpResult::is_applied);
     let never = OpResult::Mismatch { actual: Some(told.revision) };
@@ -81,7 +85,8 @@ struct Changes {
     /// The keys that would change, in the order of their first changes.
     keys: Vec<Bytes>,
     next: BTreeMap<Bytes, State>,
-    /// The keys that were deleted, even if they were set again, or deleted on condition that they are absent.
+    /// The keys that were deleted, even if they were set again, or deleted on condition that they
+    /// are absent.
     deleted: Vec<Bytes>,
 }
 
@@ -105,7 +110,9 @@ impl StoreModel {
         let mut appends = 0;
         for (mut op, more) in operations(batch).zip(level_three(batch)) {
             if let Effect::Append(..) = op.effect {
-                op.key = [&op.key, format!("{:016x}{appends:04x}", self.applied).as_bytes()].concat().into();
+                op.key = [&op.key, format!("{:016x}{appends:04x}", self.applied).as_bytes()]
+                    .concat()
+                    .into();
                 appends += 1;
             }
             if is_over {
@@ -118,7 +125,8 @@ impl StoreModel {
             results.push(result);
         }
         if !batch.is_independent() && results.iter().any(|result| !result.is_applied()) {
-            let skip = |result: OpResult| if result.is_applied() { OpResult::Skipped } else { result };
+            let skip =
+                |result: OpResult| if result.is_applied() { OpResult::Skipped } else { result };
             return results.into_iter().map(skip).collect();
         }
         self.expiries = expiries;
@@ -132,7 +140,8 @@ impl StoreModel {
         results
     }
 
-    /// Returns whether all nodes know that no entry after a revision has deleted a key. No run has more deletions than they keep.
+    /// Returns whether all nodes know that no entry after a revision has deleted a key. No run has
+    /// more deletions than they keep.
     fn has_no_deletion_after(&self, key: &Bytes, since: u64) -> bool {
         self.level_three_at.is_some_and(|first| first <= since)
             && self.deleted_at.get(key).is_none_or(|at| *at <= since)
@@ -169,11 +178,13 @@ impl StoreModel {
                 return OpResult::Deleted { found };
             }
             Effect::CheckNone => {
-                let actual = self.revisions(changes, |other| other.starts_with(&key)).first().copied();
+                let actual =
+                    self.revisions(changes, |other| other.starts_with(&key)).first().copied();
                 return actual.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual });
             }
             Effect::CheckCount { end, within: (least, most) } => {
-                let is_inside = |other: &Bytes| key <= *other && end.as_ref().is_none_or(|end| other < end);
+                let is_inside =
+                    |other: &Bytes| key <= *other && end.as_ref().is_none_or(|end| other < end);
                 let count = self.revisions(changes, is_inside).len() as u64;
                 if count < *least || count > *most {
                     return OpResult::OutOfRange { value: count.cast_signed() };
@@ -182,8 +193,9 @@ impl StoreModel {
             }
             Effect::Append(_, expiry) => {
                 let through_first_digit = &key[..key.len() - 19];
-                let later =
-                    self.revisions(changes, |other| key <= *other && other.starts_with(through_first_digit));
+                let later = self.revisions(changes, |other| {
+                    key <= *other && other.starts_with(through_first_digit)
+                });
                 if !later.is_empty() {
                     return OpResult::Mismatch { actual: later.first().copied() };
                 }
@@ -221,14 +233,21 @@ impl StoreModel {
 }
 
 /// Returns the result of an operation, and the state of the key if it changes.
-fn carry_out(revision: u64, state: &State, effect: Effect, needs: &Needs) -> (OpResult, Option<State>) {
+fn carry_out(
+    revision: u64,
+    state: &State,
+    effect: Effect,
+    needs: &Needs,
+) -> (OpResult, Option<State>) {
     let actual = state.as_ref().map(|(revision, _)| *revision);
     let fits = match needs {
         Needs::Nothing => true,
         Needs::Existence => state.is_some(),
         Needs::Like(Expect::Absent) => state.is_none(),
         Needs::Like(Expect::Revision(expected)) => actual == Some(*expected),
-        Needs::Like(Expect::Value(expected)) => state.as_ref().is_some_and(|(_, value)| value == expected),
+        Needs::Like(Expect::Value(expected)) => {
+            state.as_ref().is_some_and(|(_, value)| value == expected)
+        }
     };
     if !fits {
         return (OpResult::Mismatch { actual }, None);
@@ -240,7 +259,9 @@ fn carry_out(revision: u64, state: &State, effect: Effect, needs: &Needs) -> (Op
         | Effect::Grant(_)
         | Effect::Renew(_)
         | Effect::Revoke(_) => (OpResult::Matched, None),
-        Effect::Set(value, _) | Effect::Append(value, _) => (OpResult::Set, Some(Some((revision, value)))),
+        Effect::Set(value, _) | Effect::Append(value, _) => {
+            (OpResult::Set, Some(Some((revision, value))))
+        }
         Effect::Expire(_) => {
             let after = state.as_ref().map(|(_, value)| Some((revision, value.clone())));
             (OpResult::Expires { found: after.is_some() }, after)

@@ -1,5 +1,5 @@
-//! Writes of clients in the model of the store. A client numbers its writes in a session, which is a lease. So the model keeps
-//! them with the lease, and they end together.
+//! Writes of clients in the model of the store. A client numbers its writes in a session, which is
+//! a lease. So the model keeps them with the lease, and they end together.
 
 use std::collections::BTreeSet;
 
@@ -28,39 +28,54 @@ impl Written {
 }
 
 impl StoreModel {
-    /// Returns whether the entry that an outcome names has done just what a command does. An observer sends commands as batches.
+    /// Returns whether the entry that an outcome names has done just what a command does. An
+    /// observer sends commands as batches.
     pub(crate) fn is_outcome_of(&self, command: &Command, outcome: &Outcome) -> bool {
         let (key, revision) = (command.key(), outcome.revision());
-        let before =
-            self.found_all(revision.saturating_sub(1), |other| other == key).next().map(|(_, found)| found);
+        let before = self
+            .found_all(revision.saturating_sub(1), |other| other == key)
+            .next()
+            .map(|(_, found)| found);
         let (expected, change) = match command {
             Command::Set { value, .. } => (Outcome::Set { revision }, Some(Some(value))),
             Command::CompareAndSet { expect, value, .. } => {
                 let is_as_expected = match expect {
                     Expect::Absent => before.is_none(),
-                    Expect::Value(expected) => before.as_ref().is_some_and(|it| it.value == *expected),
-                    Expect::Revision(expected) => before.as_ref().is_some_and(|it| it.revision == *expected),
+                    Expect::Value(expected) => {
+                        before.as_ref().is_some_and(|it| it.value == *expected)
+                    }
+                    Expect::Revision(expected) => {
+                        before.as_ref().is_some_and(|it| it.revision == *expected)
+                    }
                 };
                 match is_as_expected {
                     true => (Outcome::Swapped { revision }, Some(Some(value))),
-                    false => {
-                        (Outcome::Mismatch { revision, actual: before.map_or(0, |it| it.revision) }, None)
-                    }
+                    false => (
+                        Outcome::Mismatch { revision, actual: before.map_or(0, |it| it.revision) },
+                        None,
+                    ),
                 }
             }
             _ => (Outcome::Deleted { revision, found: before.is_some() }, before.map(|_| None)),
         };
         let changes = &self.changes[self.changes.partition_point(|it| it.revision < revision)..];
-        let changes =
-            changes.iter().take_while(|it| it.revision == revision).map(|it| (&it.key, it.value.as_ref()));
+        let changes = changes
+            .iter()
+            .take_while(|it| it.revision == revision)
+            .map(|it| (&it.key, it.value.as_ref()));
         let has_value = |sent: &Sent| id_of(sent) == id_of(&Sent::Command(command.clone()));
         *outcome == expected
             && changes.eq(change.map(|value| (key, value)))
             && self.decisions.get(&revision).is_some_and(|decision| has_value(&decision.sent))
     }
 
-    /// Carries out a batch. Returns `None` if a client has sent it by another node before, or in a session that has ended.
-    pub(super) fn execute_once(&mut self, client: Option<OfClient>, batch: &Batch) -> Option<Vec<OpResult>> {
+    /// Carries out a batch. Returns `None` if a client has sent it by another node before, or in a
+    /// session that has ended.
+    pub(super) fn execute_once(
+        &mut self,
+        client: Option<OfClient>,
+        batch: &Batch,
+    ) -> Option<Vec<OpResult>> {
         let key = client.map(|client| client.key);
         let Some((session, seq, floor)) = client.and_then(|client| client.number) else {
             return Some(self.execute_batch(batch, key));

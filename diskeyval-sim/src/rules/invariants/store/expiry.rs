@@ -40,7 +40,8 @@ pub(super) struct Lease {
     pub(super) written: Written,
 }
 
-/// A key that has expired: the entry that has set its time to live, and how long it should have lived.
+/// A key that has expired: the entry that has set its time to live, and how long it should have
+/// lived.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Expired {
     pub(crate) key: Bytes,
@@ -87,11 +88,19 @@ impl Expiries {
 
     /// Returns a lease if it exists, and this client may use it.
     pub(super) fn lease(&mut self, lease: LeaseId, client: Option<u128>) -> Option<&mut Lease> {
-        self.leases.get_mut(&lease).filter(|lease| client.is_none_or(|client| client == lease.owner))
+        self.leases
+            .get_mut(&lease)
+            .filter(|lease| client.is_none_or(|client| client == lease.owner))
     }
 
     /// Sets when a key expires. Returns `false` if there is no such lease.
-    pub(super) fn set(&mut self, key: &Bytes, expiry: Expiry, index: u64, client: Option<u128>) -> bool {
+    pub(super) fn set(
+        &mut self,
+        key: &Bytes,
+        expiry: Expiry,
+        index: u64,
+        client: Option<u128>,
+    ) -> bool {
         let end = match expiry {
             Expiry::Keep => return true,
             Expiry::Lease(lease) if self.lease(lease, client).is_some() => End::With(lease),
@@ -128,7 +137,8 @@ impl Expiries {
     pub(super) fn revoke(&mut self, lease: LeaseId, client: Option<u128>) -> Option<Vec<Bytes>> {
         self.lease(lease, client)?;
         self.leases.remove(&lease);
-        let of_it = self.keys.extract_if(.., |_, end| matches!(end, End::With(other) if *other == lease));
+        let of_it =
+            self.keys.extract_if(.., |_, end| matches!(end, End::With(other) if *other == lease));
         Some(of_it.map(|(key, _)| key).collect())
     }
 }

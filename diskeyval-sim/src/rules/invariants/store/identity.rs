@@ -7,8 +7,8 @@ use diskeyval_core::{Batch, Command, Expiry};
 use diskeyval_proto::inspect::operation::{Effect, operations};
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// All keys, values and times to live of a write. Conditions and leases are left out, since nodes rewrite them on the way to the log.
-/// Equal requests share an id, so the checkers count them.
+/// All keys, values and times to live of a write. Conditions and leases are left out, since nodes
+/// rewrite them on the way to the log. Equal requests share an id, so the checkers count them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct WriteId {
     /// The first value that is set, and its key.
@@ -27,7 +27,8 @@ impl WriteId {
         }
     }
 
-    /// Returns `None` for a batch that sets no value and no time to live, and for one that a node has made for a lock.
+    /// Returns `None` for a batch that sets no value and no time to live, and for one that a node
+    /// has made for a lock.
     pub(super) fn of_batch(batch: &Batch) -> Option<WriteId> {
         let (mut first, mut rest, mut has_ttl) = (None, None::<Xxh3Default>, false);
         for op in operations(batch) {
@@ -56,6 +57,7 @@ impl WriteId {
                 | Effect::Revoke(_) => {}
             }
         }
-        (first.is_some() || has_ttl).then(|| WriteId { first, rest: rest.map(|rest| rest.finish()) })
+        (first.is_some() || has_ttl)
+            .then(|| WriteId { first, rest: rest.map(|rest| rest.finish()) })
     }
 }

@@ -8,8 +8,9 @@ use super::StoreModel;
 use crate::trace::sighting::{Reading, Seen, Sighting};
 
 impl StoreModel {
-    /// Checks that a transaction has seen the state just before its commit, and that its changes are those of
-    /// the commit. Without a commit, it must have seen one state of the time of its call.
+    /// Checks that a transaction has seen the state just before its commit, and that its changes
+    /// are those of the commit. Without a commit, it must have seen one state of the time of its
+    /// call.
     pub(crate) fn check_sighting(&self, sighting: &Sighting) -> Result<(), String> {
         let Sighting { since, commit, readings, changes } = sighting;
         let wrong_at = |revision| readings.iter().find(|reading| !self.shows(reading, revision));
@@ -28,10 +29,12 @@ impl StoreModel {
             ));
         }
         for (key, value) in changes {
-            let stored = self.found_all(commit, |other| other == key).next().map(|(_, found)| found.value);
+            let stored =
+                self.found_all(commit, |other| other == key).next().map(|(_, found)| found.value);
             if stored != *value {
                 return Err(format!(
-                    "has left {key:?} as {value:?}, but its commit at {commit} has made it {stored:?}"
+                    "has left {key:?} as {value:?}, but its commit at {commit} has made it \
+                     {stored:?}"
                 ));
             }
         }
@@ -44,7 +47,10 @@ impl StoreModel {
         let mut keys: BTreeMap<&Bytes, Option<Bytes>> =
             stored.map(|(key, found)| (key, Some(found.value))).collect();
         keys.extend(
-            changes.iter().filter(|(key, _)| range.contains(key)).map(|(key, value)| (key, value.clone())),
+            changes
+                .iter()
+                .filter(|(key, _)| range.contains(key))
+                .map(|(key, value)| (key, value.clone())),
         );
         let mut expected: Vec<(Bytes, Bytes)> =
             keys.into_iter().filter_map(|(key, value)| Some((key.clone(), value?))).collect();

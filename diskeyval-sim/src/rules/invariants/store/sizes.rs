@@ -14,7 +14,8 @@ pub(crate) struct Sizes {
     now: usize,
     /// The most that this has been. A node that lags, or a frozen copy, has an earlier state.
     pub(crate) peak: usize,
-    /// The new and the former values of the keys that the last entry has changed, and the most that this has been.
+    /// The new and the former values of the keys that the last entry has changed, and the most that
+    /// this has been.
     entry: usize,
     pub(crate) largest_entry: usize,
     /// The keys and values, as they count for a quota.
@@ -22,7 +23,8 @@ pub(crate) struct Sizes {
 }
 
 impl Sizes {
-    /// Returns what counts for a quota, given the lengths of the keys that expire. Those count once more.
+    /// Returns what counts for a quota, given the lengths of the keys that expire. Those count once
+    /// more.
     pub(super) fn for_quota(&self, expiring: impl Iterator<Item = usize>) -> usize {
         self.counted + expiring.map(|key| QUOTA_PER_KEY + key).sum::<usize>()
     }

@@ -14,7 +14,8 @@ impl Script<'_> {
         match self.choices.below(if self.setting.lease { 4 } else { 24 }) {
             0 => self.reset_links_of_leaders(),
             1 if self.setting.lease => {
-                let group = Group(u32::try_from(self.choices.below(1 << self.setting.nodes)).unwrap_or(0));
+                let group =
+                    Group(u32::try_from(self.choices.below(1 << self.setting.nodes)).unwrap_or(0));
                 self.deeds.push(ExtraSetting::NoLease { group }.deed());
                 self.reset_links_of_leaders();
             }
@@ -36,13 +37,15 @@ impl Script<'_> {
         }
     }
 
-    /// Leaders crash under batches, during transfers and membership changes. Some followers see the close late, or lack entries.
+    /// Leaders crash under batches, during transfers and membership changes. Some followers see the
+    /// close late, or lack entries.
     fn crash_busy_leaders(&mut self) {
         let (timeout, leader) = (self.setting.election_timeout, Target::Leader);
         let mut at = self.span(Duration::from_millis(1_500), Duration::from_secs(4));
         for _ in 0..self.choices.between(2, 6) {
             for _ in 0..self.choices.below(3) {
-                let (lagging, late) = (self.any_node(), self.choices.below(micros(timeout) / 4_000));
+                let (lagging, late) =
+                    (self.any_node(), self.choices.below(micros(timeout) / 4_000));
                 self.fault(at, Fault::SlowLink, leader, lagging, timeout, late);
             }
             let other = self.any_node();
@@ -65,8 +68,8 @@ impl Script<'_> {
         }
     }
 
-    /// The links of a living leader reset or are renewed, and may stay down, while clients read by its lease. Some nodes run the
-    /// release before, and voters restart.
+    /// The links of a living leader reset or are renewed, and may stay down, while clients read by
+    /// its lease. Some nodes run the release before, and voters restart.
     fn reset_links_of_leaders(&mut self) {
         let (timeout, leader) = (self.setting.election_timeout, Target::Leader);
         let mut at = self.span(Duration::from_millis(1_500), Duration::from_secs(4));

@@ -1,6 +1,7 @@
 //! A scenario for followers of three that commit before their leader.
 //!
-//! A leader stops vouching soon after a fault has begun. So the faults have to begin together with the writes.
+//! A leader stops vouching soon after a fault has begun. So the faults have to begin together with
+//! the writes.
 
 use core::time::Duration;
 
@@ -9,7 +10,8 @@ use crate::schedule::faults::Fault;
 use crate::schedule::plan::{Request, Target};
 
 impl Script<'_> {
-    /// Draws the scenario in half of the runs that begin with three voters, and have no lease reads.
+    /// Draws the scenario in half of the runs that begin with three voters, and have no lease
+    /// reads.
     pub(super) fn disturb_shared_commits(&mut self) {
         if self.setting.founders() != 3 || self.setting.lease || self.choices.chance(1, 2) {
             return;
@@ -41,7 +43,14 @@ impl Script<'_> {
             } else {
                 // The forwarded writes have to pass first.
                 let late = self.choices.below(micros(lasting) / 1_000).min(399);
-                self.fault(at + self.trip() / 4, Fault::SlowLink, node, Target::Leader, lasting, late);
+                self.fault(
+                    at + self.trip() / 4,
+                    Fault::SlowLink,
+                    node,
+                    Target::Leader,
+                    lasting,
+                    late,
+                );
             }
         }
     }

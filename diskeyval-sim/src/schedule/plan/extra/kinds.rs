@@ -1,6 +1,7 @@
 //! Declares the kinds of further faults and settings, and derives their text.
 
-/// Declares an enum of kinds. Each has a name in schedules, and parameters with a type and an optional range.
+/// Declares an enum of kinds. Each has a name in schedules, and parameters with a type and an
+/// optional range.
 macro_rules! kinds {
     ($(#[$about:meta])* enum $kinds:ident {
         $($(#[$doc:meta])* $kind:ident = $name:literal { $($field:ident: $type:ty $([$range:expr])?),* $(,)? },)*
@@ -32,7 +33,8 @@ macro_rules! kinds {
                     }
                 }
 
-                /// Parses the parameters of a kind. Returns `None` if there is no kind of this name.
+                /// Parses the parameters of a kind. Returns `None` if there is no kind of this
+                /// name.
                 pub(super) fn parse(name: &str, words: &[&str]) -> Option<Result<$kinds, String>> {
                     let parse = match name {
                         $($name => |words: &[&str]| {

@@ -16,7 +16,12 @@ pub(super) trait Parameter: Copy + PartialOrd {
         if range.contains(&self) {
             return Ok(());
         }
-        Err(format!("`{name}` is {} to {}, not {}", range.start().text(), range.end().text(), self.text()))
+        Err(format!(
+            "`{name}` is {} to {}, not {}",
+            range.start().text(),
+            range.end().text(),
+            self.text()
+        ))
     }
 }
 
@@ -47,7 +52,8 @@ impl Parameter for bool {
 impl Parameter for Duration {
     fn parse(word: &str) -> Result<Duration, String> {
         let span = parse_span(word)?;
-        let fits = span.subsec_nanos().is_multiple_of(1_000) && u32::try_from(span.as_micros()).is_ok();
+        let fits =
+            span.subsec_nanos().is_multiple_of(1_000) && u32::try_from(span.as_micros()).is_ok();
         fits.then_some(span)
             .ok_or_else(|| format!("{word:?} does not fit: say whole microseconds, up to an hour"))
     }

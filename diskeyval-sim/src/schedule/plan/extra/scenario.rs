@@ -86,7 +86,8 @@ impl Scenario {
         Scenario::ALL[self as usize].1
     }
 
-    /// Returns whether the replicas may rightly found a second cluster. A program that runs all the time would see both.
+    /// Returns whether the replicas may rightly found a second cluster. A program that runs all the
+    /// time would see both.
     pub(crate) fn may_found_twice(self, is_in_memory: bool) -> bool {
         match self {
             Scenario::CopiesAndEnvironments | Scenario::RestoredCopy | Scenario::Init => true,

@@ -25,7 +25,8 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
                 .handle
                 .batch([Op::append(FEED, value.clone()), Op::append(FEED, second.clone())])
                 .await?;
-            appended.extend([(result.appended(FEED, 0), value), (result.appended(FEED, 1), second)]);
+            appended
+                .extend([(result.appended(FEED, 0), value), (result.appended(FEED, 1), second)]);
         }
         1 => {
             let reads_last = choices.chance(1, 2);
@@ -96,7 +97,9 @@ pub(super) async fn follow(caller: Caller, mut choices: Choices<'static>) {
         if let Some(key) = missed {
             caller.blame(
                 "H22",
-                &format!("has moved its cursor past {key:?} without reading what was appended there"),
+                &format!(
+                    "has moved its cursor past {key:?} without reading what was appended there"
+                ),
             );
         }
         caller.complete("cursor", "ranges: a cursor moves on");

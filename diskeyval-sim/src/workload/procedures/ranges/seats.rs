@@ -15,15 +15,16 @@ const SEATS: &str = "app/seats/";
 const LIMIT: u64 = 3;
 const NAMES: u64 = 6;
 
-/// Counts the transactions that change the number of seats. A reader that mixes two states sees that the two
-/// do not fit.
+/// Counts the transactions that change the number of seats. A reader that mixes two states sees
+/// that the two do not fit.
 const CHANGES: &str = "app/seat-changes";
 
 #[derive(Clone, Copy)]
 enum Kind {
     /// Counts, and sets a seat without reading it.
     Take,
-    /// Also reads the seat and changes nothing else: without the count, this would be a compare-and-set.
+    /// Also reads the seat and changes nothing else: without the count, this would be a
+    /// compare-and-set.
     Renew,
     /// Reads all seats, and exchanges one for another.
     Swap,
@@ -55,7 +56,8 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
         Kind::Look,
         Kind::Look,
     ]);
-    let expiry = *choices.pick(&[Expiry::Never, Expiry::Never, Expiry::After(Duration::from_millis(700))]);
+    let expiry =
+        *choices.pick(&[Expiry::Never, Expiry::Never, Expiry::After(Duration::from_millis(700))]);
     let reversed = choices.chance(1, 2);
     let by_count = choices.chance(1, 2);
     let count = |keys: &mut Observed<'_>| {
@@ -87,7 +89,9 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
                 }
             }
             Kind::Swap => {
-                if let Some((first, _)) = keys.range(seats(), reversed, usize::MAX)?.into_iter().next() {
+                if let Some((first, _)) =
+                    keys.range(seats(), reversed, usize::MAX)?.into_iter().next()
+                {
                     keys.delete(first);
                     keys.set(seat.clone(), caller.unique(), expiry);
                     count(keys)?;
@@ -116,7 +120,8 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
     Ok(())
 }
 
-/// Takes a seat without a read. A remote client also tries to count beyond the keys that it may read.
+/// Takes a seat without a read. A remote client also tries to count beyond the keys that it may
+/// read.
 async fn take_by_batch(caller: &Caller, seat: String) -> Result<(), Error> {
     let take = [Op::check_count(seats(), 0..=LIMIT - 1), Op::set(seat, caller.unique())];
     // The model checks the result.

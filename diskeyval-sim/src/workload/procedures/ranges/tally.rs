@@ -26,7 +26,9 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
             if seen < acknowledged {
                 caller.blame(
                     "H20",
-                    &format!("sees the tally {seen}, after {acknowledged} additions were acknowledged"),
+                    &format!(
+                        "sees the tally {seen}, after {acknowledged} additions were acknowledged"
+                    ),
                 );
             }
             tally = Some(seen);

@@ -1,13 +1,15 @@
 //! How stale a mirror is at most.
 //!
-//! A watch cannot tell a quiet cluster from a node that is cut off. So a linearizable read asks for the latest revision now and then,
-//! once for all mirrors of a node or client. A copy that has reached that revision has every write from before the read.
+//! A watch cannot tell a quiet cluster from a node that is cut off. So a linearizable read asks for
+//! the latest revision now and then, once for all mirrors of a node or client. A copy that has
+//! reached that revision has every write from before the read.
 
 use std::time::Duration;
 
 use diskeyval_proto::{Instant, Position};
 
-/// The least time between two reads. A quiet watch takes longer, so each of its answers can begin one.
+/// The least time between two reads. A quiet watch takes longer, so each of its answers can begin
+/// one.
 const INTERVAL: Duration = Duration::from_millis(800);
 
 /// The result of a read, and when the read began.
@@ -37,14 +39,16 @@ impl LatestRevision {
 
     pub(super) fn end_read(&mut self, found: Option<Position>) {
         self.is_asking = false;
-        self.reading = found.map(|position| Reading { asked_at: self.asked_at, position }).or(self.reading);
+        self.reading =
+            found.map(|position| Reading { asked_at: self.asked_at, position }).or(self.reading);
     }
 }
 
 /// What is known of one mirror.
 pub(super) struct Freshness {
     as_of: Instant,
-    /// The first reading that the copy has not reached. A copy that lags would never reach the latest one.
+    /// The first reading that the copy has not reached. A copy that lags would never reach the
+    /// latest one.
     target: Option<Reading>,
 }
 

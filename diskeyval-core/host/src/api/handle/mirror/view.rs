@@ -9,10 +9,12 @@ use diskeyval_proto::{Error, KeyRange, Position, Update, Versioned, View};
 
 use crate::api::typed::Decoder;
 
-/// The keys of a mirror at one revision. Later writes do not change it, and cloning it copies no data.
+/// The keys of a mirror at one revision. Later writes do not change it, and cloning it copies no
+/// data.
 ///
-/// Keys are whole, with the prefix. If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that
-/// names the key. The other values are not affected.
+/// Keys are whole, with the prefix. If a value is not a `T`, its place has a
+/// [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names the key. The other values are not
+/// affected.
 #[doc(alias = "snapshot")]
 pub struct MirrorView<T> {
     entries: SharedMap<Arc<Entry<T>>>,
@@ -28,7 +30,8 @@ struct Entry<T> {
 
 impl<T> MirrorView<T> {
     pub(super) fn of(view: &View, range: &KeyRange, decode: Decoder<T>) -> MirrorView<T> {
-        let mut copy = MirrorView { entries: SharedMap::default(), position: view.position(), decode };
+        let mut copy =
+            MirrorView { entries: SharedMap::default(), position: view.position(), decode };
         for (key, found) in view.pairs(range).map(|(key, found)| owned(key, found)) {
             copy.insert(key, found);
         }
@@ -63,7 +66,11 @@ impl<T> MirrorView<T> {
     }
 
     fn value<'e>(&self, key: &[u8], entry: &'e Entry<T>) -> Result<&'e T, Error> {
-        entry.decoded.get_or_init(|| (self.decode)(key, &entry.stored)).as_ref().map_err(Error::clone)
+        entry
+            .decoded
+            .get_or_init(|| (self.decode)(key, &entry.stored))
+            .as_ref()
+            .map_err(Error::clone)
     }
 
     /// Returns the revision of the store that these keys are of.
@@ -105,6 +112,9 @@ impl<T> Clone for MirrorView<T> {
 /// Shows no values, which may be secret.
 impl<T> fmt::Debug for MirrorView<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MirrorView").field("revision", &self.revision()).field("len", &self.len()).finish()
+        f.debug_struct("MirrorView")
+            .field("revision", &self.revision())
+            .field("len", &self.len())
+            .finish()
     }
 }

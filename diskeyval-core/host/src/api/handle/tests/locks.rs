@@ -30,12 +30,14 @@ fn key_of(name: &str, lock: &Lock) -> Bytes {
     LockPlace::new(name.as_bytes(), lock.lease().id()).key().clone()
 }
 
-/// Returns the cost of 20 handovers, after each of which the former holder queues again. The waiters have entered all at once.
+/// Returns the cost of 20 handovers, after each of which the former holder queues again. The
+/// waiters have entered all at once.
 fn cost_of_handovers(waiters: usize, processes: usize) -> Cost {
     let mut world = World::new(|_| ());
     let handles: Vec<Handle> = (0..processes).map(|_| world.process()).collect();
     let handles = handles.iter().cycle().take(waiters + 1);
-    let mut queue: VecDeque<_> = handles.map(|handle| (handle, queue_up(&mut world, handle, "l"))).collect();
+    let mut queue: VecDeque<_> =
+        handles.map(|handle| (handle, queue_up(&mut world, handle, "l"))).collect();
     world.settle();
     world.cost = Cost::default();
     (0..30).for_each(|_| world.advance(Duration::from_secs(1)));
@@ -122,7 +124,8 @@ fn a_client_searches_a_queue_without_predecessors_in_one_trip() {
     let client = world.process();
     // Leaves room for other leases below the first range of the search.
     (0..40).for_each(|_| _ = world.run_alone(client.set("k", "v")));
-    // A later entry in the same turn keeps the node from telling the first that it is alone, as a client is never told.
+    // A later entry in the same turn keeps the node from telling the first that it is alone, as a
+    // client is never told.
     let [first, _second] = [(); 2].map(|()| queue_up(&mut world, &client, "l"));
     for _write_and_search in 0..2 {
         world.poll();
@@ -153,7 +156,8 @@ fn processes_get_a_lock_in_the_order_of_their_entries_and_not_of_their_leases() 
     };
     let mut queue = VecDeque::new();
     for round in 0..20 {
-        // This one has its lease. Before it enters, or after it, come one with a later lease, and two with much earlier ones.
+        // This one has its lease. Before it enters, or after it, come one with a later lease, and
+        // two with much earlier ones.
         let waiter = queue_up(&mut world, &present, "l");
         world.poll();
         world.turn();
@@ -194,11 +198,14 @@ fn a_lock_is_lost_with_any_change_of_its_key() {
     for other_locks in [0, MANY] {
         let mut world = World::new(|_| ());
         let (holder, other) = (world.process(), world.process());
-        let kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        let kept: Vec<Lock> =
+            (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
         assert!(world.open.len() < MANY, "the locks share requests");
         for change in changes {
-            let tried =
-                world.run_alone(holder.try_lock("tried", TTL)).expect("no error").expect("it is free");
+            let tried = world
+                .run_alone(holder.try_lock("tried", TTL))
+                .expect("no error")
+                .expect("it is free");
             for (name, lock) in [("tried", tried), ("l", take(&mut world, &holder, "l"))] {
                 let key = key_of(name, &lock);
                 let (lease, _) = lock.into_parts();
@@ -225,7 +232,8 @@ fn a_deletion_is_noticed_if_the_history_has_lost_it() {
     for other_locks in [0, MANY] {
         let mut world = World::new(|limits| limits.history_bytes = 1000);
         let (holder, other) = (world.process(), world.process());
-        let kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        let kept: Vec<Lock> =
+            (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
         let lock = take(&mut world, &holder, "l");
         drop((other.delete(key_of("l", &lock)), other.set("large", [0; 2000].to_vec())));
         world.settle();
@@ -238,14 +246,17 @@ fn a_deletion_is_noticed_that_comes_before_the_watch() {
     for other_locks in [0, MANY] {
         let mut world = World::new(|_| ());
         let (holder, other) = (world.process(), world.process());
-        let _kept: Vec<Lock> = (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
+        let _kept: Vec<Lock> =
+            (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
         let taking = world.spawn(async move { holder.try_lock("l", TTL).await });
         world.poll();
         world.turn();
-        let queue = world.run_alone(other.scan(KeyRange::prefix("lock/1/l/"), Read::Local)).expect("read");
+        let queue =
+            world.run_alone(other.scan(KeyRange::prefix("lock/1/l/"), Read::Local)).expect("read");
         world.run_alone(other.delete(queue.pairs[0].0.clone())).expect("written");
         world.settle();
-        let lock = taking.take().expect("it does not wait").expect("no error").expect("it was free");
+        let lock =
+            taking.take().expect("it does not wait").expect("no error").expect("it was free");
         assert!(lock.lease().is_lost());
     }
 }

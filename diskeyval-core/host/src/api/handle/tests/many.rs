@@ -9,8 +9,18 @@ use super::*;
 
 const TTL: Duration = Duration::from_secs(10);
 
-const KINDS: [&str; 10] =
-    ["key", "prefix", "range", "mirror", "holder", "lease", "lock", "waiter", "registration", "end"];
+const KINDS: [&str; 10] = [
+    "key",
+    "prefix",
+    "range",
+    "mirror",
+    "holder",
+    "lease",
+    "lock",
+    "waiter",
+    "registration",
+    "end",
+];
 
 async fn keep(node: Handle, kind: &str, name: String) -> Result<(), Error> {
     let watch = async |range: KeyRange| Ok::<_, Error>(node.watch(range).await?.next().await);
@@ -30,7 +40,8 @@ async fn keep(node: Handle, kind: &str, name: String) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns the polls, requests and comparisons of unrelated calls, and the turns, entries and reads of ten idle seconds.
+/// Returns the polls, requests and comparisons of unrelated calls, and the turns, entries and reads
+/// of ten idle seconds.
 fn work_beside(kind: &'static str, count: u32, is_client: bool) -> ([u64; 3], [u64; 3]) {
     let mut world = World::new(|_| ());
     let node = world.process_as(is_client);
@@ -86,7 +97,8 @@ fn a_thousand_cost_what_a_hundred_cost() {
 fn a_mirror_stays_fresh_when_the_one_that_has_read_for_it_is_dropped() {
     let mut world = World::new(|_| ());
     let node = world.process();
-    let [first, second] = ["a", "b"].map(|prefix| world.run_alone(node.mirror(prefix)).expect("a mirror"));
+    let [first, second] =
+        ["a", "b"].map(|prefix| world.run_alone(node.mirror(prefix)).expect("a mirror"));
     world.settle();
     world.time.fetch_add(1_000_000_000, Ordering::Relaxed);
     world.turn();

@@ -1,5 +1,5 @@
-//! Transactions that read ranges, add and append. Each case runs at a node, and as a remote client that
-//! fetches what it reads.
+//! Transactions that read ranges, add and append. Each case runs at a node, and as a remote client
+//! that fetches what it reads.
 
 use bytes::Bytes;
 use diskeyval_proto::{Batch, Error, IntoBytes, Op, Refusal, Scan};
@@ -13,8 +13,8 @@ fn seats() -> KeyRange {
     KeyRange::prefix("s/")
 }
 
-/// Calls `case` for a node and for a client. The store has the keys `s/2`, `s/4` and `s/6`, the counter `n`
-/// at 5, and `text`.
+/// Calls `case` for a node and for a client. The store has the keys `s/2`, `s/4` and `s/6`, the
+/// counter `n` at 5, and `text`.
 fn at_both(case: impl Fn(&mut World, Handle)) {
     for is_client in [false, true] {
         let mut world = World::new(|_| ());
@@ -41,7 +41,8 @@ fn keys(pairs: Vec<(Bytes, Bytes)>) -> Vec<Bytes> {
     pairs.into_iter().map(|(key, _)| key).collect()
 }
 
-/// Checks whether a write between the function of a transaction and its commit lets the function run again.
+/// Checks whether a write between the function of a transaction and its commit lets the function
+/// run again.
 #[track_caller]
 fn conflicts<const N: usize>(body: Body, rival: [Op; N], expected: bool) {
     let caller = core::panic::Location::caller();
@@ -67,7 +68,11 @@ fn a_count_conflicts_only_with_another_number_of_keys() {
     conflicts(count, [Op::set("s/3", "")], true);
     conflicts(count, [Op::add("s/3", 1)], true);
     conflicts(count, [Op::delete("s/4")], true);
-    conflicts(count, [Op::set("s/4", "new"), Op::set("s0", "at the end bound"), Op::set("s", "")], false);
+    conflicts(
+        count,
+        [Op::set("s/4", "new"), Op::set("s0", "at the end bound"), Op::set("s", "")],
+        false,
+    );
     conflicts(count, [Op::delete("s/4"), Op::set("s/5", "")], false);
     let hiding: Body = |tx| {
         tx.delete("s/4");
@@ -155,10 +160,18 @@ fn sums_follow_the_order_of_the_calls() {
             Ok::<_, Error>(())
         });
         let commit = world.run_alone(transaction).expect("it commits").1.expect("it has changes");
-        let found =
-            ["n".into(), "text".into(), "gone".into(), commit.appended("a/", 0), commit.appended("b/", 1)];
+        let found = [
+            "n".into(),
+            "text".into(),
+            "gone".into(),
+            commit.appended("a/", 0),
+            commit.appended("b/", 1),
+        ];
         let expected = [Some("10"), Some("8"), None, Some("first"), Some("second")];
-        assert_eq!(found.map(|key| value(world, key)), expected.map(|value| value.map(Bytes::from)));
+        assert_eq!(
+            found.map(|key| value(world, key)),
+            expected.map(|value| value.map(Bytes::from))
+        );
         let reading = handle.transaction_with_commit(|tx| tx.count(seats()));
         assert_eq!(world.run_alone(reading), Ok((3, None)));
     });
@@ -193,7 +206,10 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
     ];
     at_both(|world, handle| {
         write(world, Op::set("old/00000000ffffffff0000", ""));
-        write(world, (0..1001).map(|key| Op::set(format!("many/{key:04}"), "")).collect::<Vec<_>>());
+        write(
+            world,
+            (0..1001).map(|key| Op::set(format!("many/{key:04}"), "")).collect::<Vec<_>>(),
+        );
         for (body, cause) in cases {
             // Nothing is written even if the function ignores the error.
             let transaction = handle.transaction(|tx| {
@@ -208,7 +224,8 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
         assert!(matches!(alone, Err(Error::Refused(Refusal::NotApplied { .. }))), "{alone:?}");
         let most = handle.transaction(|tx| tx.range(KeyRange::prefix("many/").after("many/0000")));
         assert_eq!(world.run_alone(most).map(|pairs| pairs.len()), Ok(1000));
-        let page = handle.transaction(|tx| tx.range(Scan::from(KeyRange::prefix("many/")).limit(1000)));
+        let page =
+            handle.transaction(|tx| tx.range(Scan::from(KeyRange::prefix("many/")).limit(1000)));
         assert_eq!(world.run_alone(page).map(|pairs| pairs.len()), Ok(1000));
     });
 }
@@ -221,7 +238,8 @@ fn other_keys_with_the_prefix_of_a_feed_never_reach_its_cursor() {
         for _ in 0..2 {
             let appended = world.run_alone(handle.append("feed/", "")).expect("a key");
             write(world, Op::append("feed/red/", ""));
-            let unread = handle.transaction(|tx| tx.range(KeyRange::feed("feed/").after(cursor.clone())));
+            let unread =
+                handle.transaction(|tx| tx.range(KeyRange::feed("feed/").after(cursor.clone())));
             assert_eq!(world.run_alone(unread).map(keys), Ok(vec![appended.clone()]));
             cursor = appended;
         }
@@ -254,7 +272,8 @@ fn crowd(
     while calls.iter().any(|call| call.borrow().is_none()) {
         world.advance(Duration::from_millis(1));
     }
-    let successes = calls.iter().filter(|call| call.take().expect("it has ended").expect("no error")).count();
+    let successes =
+        calls.iter().filter(|call| call.take().expect("it has ended").expect("no error")).count();
     (successes, world.engine.metrics().commits_applied - before)
 }
 

@@ -22,7 +22,11 @@ fn the_newer_process_has_the_key_and_the_other_takes_over() {
         let written = world.run(reader.get_with("k", Read::Local)).expect("read").expect("a key");
         (0..10).for_each(|_| world.advance(TTL / 3));
         assert_eq!(written.value, "new");
-        assert_eq!(world.run(reader.get_with("k", Read::Local)), Ok(Some(written)), "neither writes again");
+        assert_eq!(
+            world.run(reader.get_with("k", Read::Local)),
+            Ok(Some(written)),
+            "neither writes again"
+        );
 
         world.tasks.remove(ends);
         world.settle();

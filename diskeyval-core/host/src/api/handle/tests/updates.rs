@@ -8,7 +8,8 @@ fn number(found: Option<&[u8]>) -> usize {
     found.map_or(0, |found| String::from_utf8_lossy(found).trim().parse().expect("a number"))
 }
 
-/// Begins an update that adds 1, and returns the sum. `pad` gives the length of the value, or refuses.
+/// Begins an update that adds 1, and returns the sum. `pad` gives the length of the value, or
+/// refuses.
 fn count(
     world: &mut World,
     handle: &Handle,
@@ -22,7 +23,8 @@ fn count(
     world.spawn(async move { handle.try_update("n", change).await })
 }
 
-/// Runs updates to their end. Returns their results, the turns of the engine that have added entries, and the entries.
+/// Runs updates to their end. Returns their results, the turns of the engine that have added
+/// entries, and the entries.
 fn finish(
     world: &mut World,
     updates: Vec<Output<Result<usize, Error>>>,
@@ -113,8 +115,14 @@ fn a_dropped_update_holds_up_no_other() {
     }
 }
 
-/// Begins a sale with a request id, under a lock. It returns its number, which it also keeps under that id.
-fn sell(world: &mut World, handle: &Handle, lock: &Rc<Lock>, id: usize) -> Output<Result<usize, Error>> {
+/// Begins a sale with a request id, under a lock. It returns its number, which it also keeps under
+/// that id.
+fn sell(
+    world: &mut World,
+    handle: &Handle,
+    lock: &Rc<Lock>,
+    id: usize,
+) -> Output<Result<usize, Error>> {
     let (handle, lock, id) = (handle.clone(), lock.clone(), format!("request/{id}"));
     let body = move |keys: &mut Transaction| {
         lock.check_in(keys)?;
@@ -122,7 +130,9 @@ fn sell(world: &mut World, handle: &Handle, lock: &Rc<Lock>, id: usize) -> Outpu
             return Ok(number(Some(&done)));
         }
         let next = number(keys.get("n")?.as_deref()) + 1;
-        ["n", &id, &format!("order/{next}")].into_iter().for_each(|key| keys.set(key, next.to_string()));
+        ["n", &id, &format!("order/{next}")]
+            .into_iter()
+            .for_each(|key| keys.set(key, next.to_string()));
         Ok(next)
     };
     world.spawn(async move { handle.transaction(body).await })
@@ -175,7 +185,8 @@ fn no_function_sees_a_chain_that_lacks_an_acknowledged_write() {
         // Its commit is sent, and its task is slow to notice the result.
         let slow = world.tasks.remove(0);
         world.run_alone(handle.set("n", "10")).expect("written");
-        let second = count(&mut world, &handle, |next| Ok(next.checked_sub(11).expect("it sees the write")));
+        let second =
+            count(&mut world, &handle, |next| Ok(next.checked_sub(11).expect("it sees the write")));
         world.settle();
         world.tasks.push(slow);
         assert_eq!(finish(&mut world, vec![first, second]).0, [Ok(1), Ok(11)]);

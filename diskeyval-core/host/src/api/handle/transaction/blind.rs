@@ -10,11 +10,11 @@ use crate::api::handle::Handle;
 use crate::api::results::Commit;
 
 impl Transaction {
-    /// Adds a number to a counter, as [`Op::add`] does. This conflicts with no other write, unless the
-    /// transaction also reads the key.
+    /// Adds a number to a counter, as [`Op::add`] does. This conflicts with no other write, unless
+    /// the transaction also reads the key.
     ///
-    /// The transaction ends with [`Refusal::NotApplied`] if the value is no counter, or the sum is out of the
-    /// range of `i64`.
+    /// The transaction ends with [`Refusal::NotApplied`] if the value is no counter, or the sum is
+    /// out of the range of `i64`.
     #[doc(alias = "increment")]
     pub fn add(&mut self, key: impl IntoBytes, by: i64) {
         let key = key.into_bytes();
@@ -30,20 +30,25 @@ impl Transaction {
         }
     }
 
-    /// Sets a new key that sorts after all keys that were appended with this prefix before, as [`Op::append`]
-    /// does. This conflicts with no other write. `transaction_with_commit` returns the [`Commit`] that
-    /// [names](Commit::appended) the key.
+    /// Sets a new key that sorts after all keys that were appended with this prefix before, as
+    /// [`Op::append`] does. This conflicts with no other write. `transaction_with_commit` returns
+    /// the [`Commit`] that [names](Commit::appended) the key.
     pub fn append(&mut self, prefix: impl IntoBytes, value: impl IntoBytes) {
         self.append_with(prefix, value, self.expiry.unwrap_or_default());
     }
 
     /// Appends a key that expires.
-    pub fn append_with(&mut self, prefix: impl IntoBytes, value: impl IntoBytes, expiry: impl Into<Expiry>) {
+    pub fn append_with(
+        &mut self,
+        prefix: impl IntoBytes,
+        value: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) {
         self.footprint.appends.push((prefix.into_bytes(), value.into_bytes(), expiry.into()));
     }
 
-    /// Turns the additions to a key into a read and a set, because the key is about to be read. The state
-    /// must have the key.
+    /// Turns the additions to a key into a read and a set, because the key is about to be read. The
+    /// state must have the key.
     pub(super) fn settle_sum(&mut self, key: &Bytes) -> Result<(), Error> {
         match self.footprint.sums.remove(key) {
             Some(by) => self.add_to_value(key.clone(), by),
@@ -52,7 +57,8 @@ impl Transaction {
     }
 
     fn add_to_value(&mut self, key: Bytes, by: i64) -> Result<(), Error> {
-        let value = self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key));
+        let value =
+            self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key));
         let sum = sum_of(&key, value.as_deref(), by).map_err(|refusal| self.fail(refusal))?;
         self.set_with(key, sum.to_string(), self.expiry.unwrap_or(Expiry::Keep));
         Ok(())
@@ -61,11 +67,17 @@ impl Transaction {
 
 /// # Appends
 impl Handle {
-    /// Sets a new key that sorts after all keys that were appended with this prefix before. Returns the key.
-    pub async fn append(&self, prefix: impl IntoBytes, value: impl IntoBytes) -> Result<Bytes, Error> {
+    /// Sets a new key that sorts after all keys that were appended with this prefix before. Returns
+    /// the key.
+    pub async fn append(
+        &self,
+        prefix: impl IntoBytes,
+        value: impl IntoBytes,
+    ) -> Result<Bytes, Error> {
         let prefix = prefix.into_bytes();
-        let result =
-            self.batch(Op::append(prefix.clone(), value).expires(self.expiry.unwrap_or_default())).await?;
+        let result = self
+            .batch(Op::append(prefix.clone(), value).expires(self.expiry.unwrap_or_default()))
+            .await?;
         if let [OpResult::Mismatch { .. }] = result.results[..] {
             return Err(key_in_the_way(&prefix).into());
         }
@@ -89,23 +101,27 @@ pub(super) fn refusal_of(op: &Op, result: OpResult) -> Refusal {
 }
 
 fn not_a_number(key: &[u8]) -> Refusal {
-    let why =
-        format!("the key \"{}\" holds no decimal number to add to: set or delete it first", escape(key));
+    let why = format!(
+        "the key \"{}\" holds no decimal number to add to: set or delete it first",
+        escape(key)
+    );
     Refusal::NotApplied { why }
 }
 
 fn out_of_range(key: &[u8]) -> Refusal {
-    let why =
-        format!("the counter \"{}\" would leave the range of `i64`: add less, or set it anew", escape(key));
+    let why = format!(
+        "the counter \"{}\" would leave the range of `i64`: add less, or set it anew",
+        escape(key)
+    );
     Refusal::NotApplied { why }
 }
 
 /// Returns the refusal of an append that did not match.
 pub(crate) fn key_in_the_way(prefix: &[u8]) -> Refusal {
     let why = format!(
-        "a key with the prefix \"{}\" sorts after the one that would be appended, so a cursor would miss \
-         the new key; it is of another feed, or was imported from another cluster: append with a prefix that \
-         no other key has, and end it with a separator such as `/`",
+        "a key with the prefix \"{}\" sorts after the one that would be appended, so a cursor \
+         would miss the new key; it is of another feed, or was imported from another cluster: \
+         append with a prefix that no other key has, and end it with a separator such as `/`",
         escape(prefix)
     );
     Refusal::NotApplied { why }

@@ -1,8 +1,8 @@
 //! What a transaction has read and what it changes, and the batch that commits it.
 //!
-//! The batch has the counts first, since they concern the keys before any own change. Then come the keys that
-//! were read or set, and last the additions and appends, which check nothing. So if one of those fails, all
-//! reads were still valid, and the failure is final.
+//! The batch has the counts first, since they concern the keys before any own change. Then come the
+//! keys that were read or set, and last the additions and appends, which check nothing. So if one
+//! of those fails, all reads were still valid, and the failure is final.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,8 +45,9 @@ pub(super) fn check_operations(total: usize) -> Result<(), Refusal> {
         return Ok(());
     }
     let why = format!(
-        "the transaction has {total} operations, and the limit is {MAX_OPERATIONS}: each key that it \
-         reads or changes is one, so split it, or use `count` where the keys of a range do not matter"
+        "the transaction has {total} operations, and the limit is {MAX_OPERATIONS}: each key that \
+         it reads or changes is one, so split it, or use `count` where the keys of a range do not \
+         matter"
     );
     Err(Refusal::BadBatch { why })
 }
@@ -58,10 +59,12 @@ impl Footprint {
             || !self.appends.is_empty()
     }
 
-    /// Returns a key that was read, or the start of a range: something on which the commit can conflict.
+    /// Returns a key that was read, or the start of a range: something on which the commit can
+    /// conflict.
     #[cfg(feature = "inspect")]
     pub(super) fn first_read(&self) -> Option<&Bytes> {
-        let key = self.accesses.iter().find(|(_, access)| access.read.is_some()).map(|(key, _)| key);
+        let key =
+            self.accesses.iter().find(|(_, access)| access.read.is_some()).map(|(key, _)| key);
         key.or_else(|| Some(self.counts.first()?.asked.start()))
     }
 
@@ -90,8 +93,8 @@ impl Footprint {
         })
     }
 
-    /// Returns the key, the condition, the expiry and the new value, if the commit only replaces the value of
-    /// one key.
+    /// Returns the key, the condition, the expiry and the new value, if the commit only replaces
+    /// the value of one key.
     pub(super) fn as_swap(&self) -> Option<(Bytes, Expect, Expiry, Bytes)> {
         if self.accesses.len() != 1 || !self.sums.is_empty() || !self.appends.is_empty() {
             return None;
@@ -129,9 +132,12 @@ impl Footprint {
         check_operations(total)?;
         let mut operations = Vec::with_capacity(total);
         operations.extend(
-            self.counts.into_iter().map(|count| Op::check_count(count.checked, count.keys..=count.keys)),
+            self.counts
+                .into_iter()
+                .map(|count| Op::check_count(count.checked, count.keys..=count.keys)),
         );
-        operations.extend(self.accesses.into_iter().map(|(key, access)| access.into_operation(key)));
+        operations
+            .extend(self.accesses.into_iter().map(|(key, access)| access.into_operation(key)));
         operations.extend_from_slice(blind);
         Ok(operations)
     }

@@ -1,14 +1,18 @@
 //! The order of the transactions of one process, so that they cause no conflicts among themselves.
 //!
-//! 1. Each key has a queue. A transaction enters the queues of all keys that it reads and changes at once, and stays until it has ended.
-//!    It has its turn when it is the first in all of them. A range that it reads and changes has a queue, too.
-//! 2. It also has its turn when one transaction is directly before it, and has sent its commit. It then starts from the state after
-//!    that commit. So a *chain* of transactions travels together, and each has its own revision.
-//! 3. A transaction joins only a chain that began from a state at least as new as its own linearizable read.
-//! 4. A chain takes no more transactions once one of them has ended. The next chain begins when all have ended, perhaps after a pause
-//!    (`pauses.rs`). A transaction that has failed keeps its place.
-//! 5. A link can fail without a conflict: it is refused, or the leader does not know the link before it. The next chain then has
-//!    only two links.
+//! 1. Each key has a queue. A transaction enters the queues of all keys that it reads and changes
+//!    at once, and stays until it has ended. It has its turn when it is the first in all of them. A
+//!    range that it reads and changes has a queue, too.
+//! 2. It also has its turn when one transaction is directly before it, and has sent its commit. It
+//!    then starts from the state after that commit. So a *chain* of transactions travels together,
+//!    and each has its own revision.
+//! 3. A transaction joins only a chain that began from a state at least as new as its own
+//!    linearizable read.
+//! 4. A chain takes no more transactions once one of them has ended. The next chain begins when all
+//!    have ended, perhaps after a pause (`pauses.rs`). A transaction that has failed keeps its
+//!    place.
+//! 5. A link can fail without a conflict: it is refused, or the leader does not know the link
+//!    before it. The next chain then has only two links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
@@ -31,7 +35,8 @@ use crate::sync::lock;
 /// So many keys without a caller are remembered at least.
 const IDLE_KEYS: usize = 256;
 
-/// A chain takes no more transactions once it has so many bytes. After a conflict, all of them are sent again.
+/// A chain takes no more transactions once it has so many bytes. After a conflict, all of them are
+/// sent again.
 const CHAIN_BYTES: usize = 256 << 10;
 
 /// The hash of a key or range that is read and changed, and what was read.
@@ -50,8 +55,10 @@ pub(super) fn updated(footprint: &Footprint) -> Vec<Updated> {
     let mut updated: Vec<Updated> =
         changed.filter_map(|(key, access)| Some((xxh3_64(key), Seen::Key(access.read?)))).collect();
     for range in footprint.counts.iter().map(|count| &count.asked) {
-        let hash = xxh3_64_with_seed(range.start(), xxh3_64(range.end().map_or(&[], |end| &end[..])));
-        let is_changed = footprint.changed_in(range).next().is_some() || footprint.appends_to(range);
+        let hash =
+            xxh3_64_with_seed(range.start(), xxh3_64(range.end().map_or(&[], |end| &end[..])));
+        let is_changed =
+            footprint.changed_in(range).next().is_some() || footprint.appends_to(range);
         if is_changed && updated.iter().all(|(other, _)| *other != hash) {
             updated.push((hash, Seen::Range));
         }
@@ -88,7 +95,8 @@ struct Caller {
     waker: Option<Waker>,
     /// The keys that a remote client has to fetch for this caller.
     fetched: Vec<Bytes>,
-    /// The link after this caller's commit, and its state. The next caller takes both away, so a chain never forks.
+    /// The link after this caller's commit, and its state. The next caller takes both away, so a
+    /// chain never forks.
     next: Option<Box<(InChain, State)>>,
 }
 
@@ -159,10 +167,13 @@ impl<'h> Places<'h> {
             queues.kept = queues.of_keys.len();
         }
         let caller = queues.next_number();
-        queues
-            .callers
-            .insert(caller, Caller { fetched: state.keys_for_chain(footprint), ..Caller::default() });
-        hashes.iter().for_each(|hash| _ = queues.of_keys.entry(*hash).or_default().callers.insert(caller));
+        queues.callers.insert(
+            caller,
+            Caller { fetched: state.keys_for_chain(footprint), ..Caller::default() },
+        );
+        hashes
+            .iter()
+            .for_each(|hash| _ = queues.of_keys.entry(*hash).or_default().callers.insert(caller));
         Places {
             handle,
             caller,
@@ -181,8 +192,9 @@ impl<'h> Places<'h> {
     /// Takes the turn of this caller, if it has come. Otherwise `waker` is woken when it may have.
     fn take_turn(&mut self, waker: &Waker) -> Option<Turn> {
         let queues = &mut *self.queues();
-        let before =
-            queues.of(&self.hashes).filter_map(|queue| queue.callers.range(..self.caller).next_back());
+        let before = queues
+            .of(&self.hashes)
+            .filter_map(|queue| queue.callers.range(..self.caller).next_back());
         let before: BTreeSet<u64> = before.copied().collect();
         let Some(predecessor) = before.first().filter(|_| !self.has_overtaken) else {
             return Some(Turn::First);
@@ -198,7 +210,8 @@ impl<'h> Places<'h> {
         Some(Turn::Chained(state))
     }
 
-    /// Returns `true` if this caller can commit what it has made of its first read: it has its turn, and nothing has overtaken that read.
+    /// Returns `true` if this caller can commit what it has made of its first read: it has its
+    /// turn, and nothing has overtaken that read.
     pub(super) fn may_commit_at_once(&self) -> bool {
         let now = self.handle.now();
         let mut queues = self.queues();
@@ -217,12 +230,16 @@ impl<'h> Places<'h> {
         let handle = self.handle;
         self.link = None;
         let turn = loop {
-            let (left, patience, firsts) = (end.since(handle.now()), handle.budget / 4, self.firsts());
-            let turn = poll_fn(|context| self.take_turn(context.waker()).map_or(Poll::Pending, Poll::Ready));
+            let (left, patience, firsts) =
+                (end.since(handle.now()), handle.budget / 4, self.firsts());
+            let turn = poll_fn(|context| {
+                self.take_turn(context.waker()).map_or(Poll::Pending, Poll::Ready)
+            });
             match handle.within(left.min(patience), turn).await {
                 Some(turn) => break turn,
                 None if left <= patience => return None,
-                // The program may have stopped polling those callers. The commit is safe without a turn.
+                // The program may have stopped polling those callers. The commit is safe without a
+                // turn.
                 None => self.has_overtaken = self.firsts() == firsts,
             }
         };
@@ -242,7 +259,8 @@ impl<'h> Places<'h> {
             let mut queues = self.queues();
             self.hashes.iter().filter_map(|hash| queues.of_keys.get_mut(hash)?.run.next_at()).max()
         };
-        let gives_way_until = self.queues().of(&self.hashes).map(|queue| queue.run.gives_way_until).max();
+        let gives_way_until =
+            self.queues().of(&self.hashes).map(|queue| queue.run.gives_way_until).max();
         let now = self.handle.now();
         // The attempts of this caller need most of its time.
         let rest = rested_at.unwrap_or_default().since(now).min(self.handle.budget / 8);
@@ -265,13 +283,16 @@ impl<'h> Places<'h> {
         }
     }
 
-    /// Returns the keys that a remote client has to fetch so that the next callers can follow this one.
+    /// Returns the keys that a remote client has to fetch so that the next callers can follow this
+    /// one.
     pub(super) fn keys_of_successors(&self) -> BTreeSet<Bytes> {
         let queues = self.queues();
         // They also need to know the keys that this caller changes in its ranges.
-        let successors = queues.of(&self.hashes).flat_map(|queue| queue.callers.range(self.caller..));
         let successors =
-            successors.take(usize::from(u8::MAX) + 1).filter_map(|caller| queues.callers.get(caller));
+            queues.of(&self.hashes).flat_map(|queue| queue.callers.range(self.caller..));
+        let successors = successors
+            .take(usize::from(u8::MAX) + 1)
+            .filter_map(|caller| queues.callers.get(caller));
         successors.flat_map(|caller| &caller.fetched).cloned().collect()
     }
 
@@ -281,7 +302,12 @@ impl<'h> Places<'h> {
     }
 
     /// Sends the commit by `send`, and offers the state after it to the next callers.
-    pub(super) fn send<T>(&mut self, batch: Batch, after: State, send: impl FnOnce(Batch) -> T) -> T {
+    pub(super) fn send<T>(
+        &mut self,
+        batch: Batch,
+        after: State,
+        send: impl FnOnce(Batch) -> T,
+    ) -> T {
         if self.hashes.is_empty() {
             return send(batch);
         }
@@ -318,8 +344,10 @@ impl<'h> Places<'h> {
 
     fn wake_successors(&self, mut guard: MutexGuard<'_, Queues>) {
         let Queues { of_keys, callers, .. } = &mut *guard;
-        let successors =
-            self.hashes.iter().filter_map(|hash| of_keys.get(hash)?.callers.range(self.caller + 1..).next());
+        let successors = self
+            .hashes
+            .iter()
+            .filter_map(|hash| of_keys.get(hash)?.callers.range(self.caller + 1..).next());
         let wakers: Vec<Waker> =
             successors.filter_map(|caller| callers.get_mut(caller)?.waker.take()).collect();
         drop(guard);
@@ -327,7 +355,13 @@ impl<'h> Places<'h> {
     }
 
     /// Notes a commit that began at this time.
-    pub(super) fn committed(&self, updated: &[Updated], revision: u64, began: Instant, had_conflicts: bool) {
+    pub(super) fn committed(
+        &self,
+        updated: &[Updated],
+        revision: u64,
+        began: Instant,
+        had_conflicts: bool,
+    ) {
         let now = self.handle.now();
         let mut queues = self.queues();
         for (hash, seen) in updated {

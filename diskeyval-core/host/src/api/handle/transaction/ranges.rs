@@ -1,11 +1,11 @@
 //! Reads ranges in a transaction.
 //!
-//! The only condition on a range is the number of its keys. For `count`, that is all that the function has
-//! seen. `range` also checks the revision of each key: if n keys are unchanged and the range has n keys, it
-//! has no other.
+//! The only condition on a range is the number of its keys. For `count`, that is all that the
+//! function has seen. `range` also checks the revision of each key: if n keys are unchanged and the
+//! range has n keys, it has no other.
 //!
-//! Both concern the stored keys, before the own changes. A stored key that an own change hides is checked,
-//! too. Otherwise its deletion and the insertion of another key would cancel out.
+//! Both concern the stored keys, before the own changes. A stored key that an own change hides is
+//! checked, too. Otherwise its deletion and the insertion of another key would cancel out.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +18,9 @@ use super::footprint::{Count, check_operations};
 use super::state::first_keys;
 
 impl Transaction {
-    /// Returns the number of keys in a range. The transaction commits only if the number is still the same:
-    /// new values of these keys are no conflict. The cost does not depend on the size of the range.
+    /// Returns the number of keys in a range. The transaction commits only if the number is still
+    /// the same: new values of these keys are no conflict. The cost does not depend on the size of
+    /// the range.
     ///
     /// ```
     /// # use diskeyval_proto::{Error, KeyRange};
@@ -55,11 +56,12 @@ impl Transaction {
         Ok(count)
     }
 
-    /// Returns the keys and values of a range, with the changes of this transaction. It commits only if no
-    /// key in the range was set or deleted meanwhile. Each key counts as one of its 1024 operations.
+    /// Returns the keys and values of a range, with the changes of this transaction. It commits
+    /// only if no key in the range was set or deleted meanwhile. Each key counts as one of its 1024
+    /// operations.
     ///
-    /// With a [`limit`](Scan::limit) of up to 1000, keys beyond the last one that is returned cause no conflict.
-    /// Without one, the result is the whole range or an error, never a part.
+    /// With a [`limit`](Scan::limit) of up to 1000, keys beyond the last one that is returned cause
+    /// no conflict. Without one, the result is the whole range or an error, never a part.
     ///
     /// # Errors
     /// - As [`count`](Transaction::count).
@@ -72,8 +74,8 @@ impl Transaction {
         let reversed = scan.is_descending();
         self.check_range(range)?;
         if !scan.is_first_page_of_pairs() {
-            let why = "a transaction takes no scan that only counts or continues a page: use `count`, or \
-                       `KeyRange::after`";
+            let why = "a transaction takes no scan that only counts or continues a page: use \
+                       `count`, or `KeyRange::after`";
             return Err(self.fail(Refusal::BadBatch { why: why.into() }));
         }
         // One key more than the most shows that the range is too large.
@@ -83,7 +85,11 @@ impl Transaction {
         }
         let (stored, keys) = self.keys_of(range, reversed, wanted)?;
         if keys.len() > MAX_PAIRS {
-            return Err(self.fail(Refusal::TooLarge { what: "range", size: keys.len(), limit: MAX_PAIRS }));
+            return Err(self.fail(Refusal::TooLarge {
+                what: "range",
+                size: keys.len(),
+                limit: MAX_PAIRS,
+            }));
         }
 
         let checked = match keys.last().filter(|_| keys.len() == wanted) {
@@ -93,13 +99,15 @@ impl Transaction {
         let mut count = 0;
         for key in stored.iter().filter(|key| checked.contains(key)) {
             count += 1;
-            if !self.footprint.accesses.contains_key(key) && is(Mutant::RangeRevisionsAreNotChecked) {
+            if !self.footprint.accesses.contains_key(key) && is(Mutant::RangeRevisionsAreNotChecked)
+            {
                 continue;
             }
             self.read_stored(key);
         }
         self.footprint.expect_count(Count { asked: range.clone(), checked, keys: count });
-        let value_of = |key: &Bytes| if scan.has_values() { self.value_of(key) } else { Bytes::new() };
+        let value_of =
+            |key: &Bytes| if scan.has_values() { self.value_of(key) } else { Bytes::new() };
         Ok(keys.iter().map(|key| (key.clone(), value_of(key))).collect())
     }
 
@@ -113,15 +121,15 @@ impl Transaction {
                 .map_err(|why| self.fail(why))?;
         }
         if self.footprint.appends_to(range) {
-            let why = "the transaction reads a range that it has appended to, and that key has no name yet: \
-                       read first, then append";
+            let why = "the transaction reads a range that it has appended to, and that key has no \
+                       name yet: read first, then append";
             return Err(self.fail(Refusal::BadBatch { why: why.into() }));
         }
         Ok(())
     }
 
-    /// Returns the first keys of a range without the own changes, and the `wanted` first ones with them. The
-    /// first list reaches at least as far as the second.
+    /// Returns the first keys of a range without the own changes, and the `wanted` first ones with
+    /// them. The first list reaches at least as far as the second.
     fn keys_of(
         &mut self,
         range: &KeyRange,
@@ -162,8 +170,8 @@ impl Transaction {
         Refusal::NotFetched.into()
     }
 
-    /// Lets the commit check the stored key, even if an own change hides it. Returns whether there is such a
-    /// key.
+    /// Lets the commit check the stored key, even if an own change hides it. Returns whether there
+    /// is such a key.
     fn read_stored(&mut self, key: &Bytes) -> bool {
         let revision = self.state.get(key).map(|found| found.revision);
         let access = self.footprint.accesses.entry(key.clone()).or_default();

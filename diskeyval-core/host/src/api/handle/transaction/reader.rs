@@ -1,10 +1,10 @@
 //! Reads one state of the store for a transaction.
 //!
-//! A node takes a view of all keys, which costs nothing. A client fetches keys and ranges as the transaction
-//! asks for them. A fetched value is valid from the revision of its key to the revision of the answer; a
-//! range, like an absent key, only at the latter. They are of one state if these intervals overlap; otherwise
-//! all are fetched again. One request reads them from one state, so only writes of these keys cause a further
-//! attempt.
+//! A node takes a view of all keys, which costs nothing. A client fetches keys and ranges as the
+//! transaction asks for them. A fetched value is valid from the revision of its key to the revision
+//! of the answer; a range, like an absent key, only at the latter. They are of one state if these
+//! intervals overlap; otherwise all are fetched again. One request reads them from one state, so
+//! only writes of these keys cause a further attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -51,10 +51,18 @@ impl Fetched {
     }
 
     pub(super) fn count(&self, range: &KeyRange) -> Option<u64> {
-        self.ranges.iter().find(|fetched| fetched.query.range == *range).map(|fetched| fetched.count)
+        self.ranges
+            .iter()
+            .find(|fetched| fetched.query.range == *range)
+            .map(|fetched| fetched.count)
     }
 
-    pub(super) fn first_keys(&self, range: &KeyRange, reversed: bool, limit: usize) -> Option<Vec<Bytes>> {
+    pub(super) fn first_keys(
+        &self,
+        range: &KeyRange,
+        reversed: bool,
+        limit: usize,
+    ) -> Option<Vec<Bytes>> {
         let FetchedRange { count, first_keys, .. } =
             self.ranges.iter().find(|fetched| is_for(&fetched.query, range, reversed))?;
         let has_enough = first_keys.len() >= limit || first_keys.len() as u64 == *count;
@@ -81,7 +89,11 @@ impl Fetched {
         self.narrow(valid);
         let first_keys = found.pairs.iter().map(|(key, _)| key.clone()).collect();
         self.ranges.push(FetchedRange { query, count: found.count, first_keys });
-        found.pairs.into_iter().filter_map(|(key, lookup)| self.add(key, lookup, revision)).collect()
+        found
+            .pairs
+            .into_iter()
+            .filter_map(|(key, lookup)| self.add(key, lookup, revision))
+            .collect()
     }
 
     fn narrow(&mut self, valid: RangeInclusive<u64>) {
@@ -106,8 +118,8 @@ pub(super) struct Reader {
     asked: Option<BTreeSet<Bytes>>,
     /// The ranges that it has asked for, each with the most keys that it has needed.
     ranges: Vec<RangeQuery>,
-    /// The first read is linearizable. Local ones never go back, and include the write that has caused a
-    /// conflict.
+    /// The first read is linearizable. Local ones never go back, and include the write that has
+    /// caused a conflict.
     read: Read,
 }
 
@@ -116,15 +128,19 @@ impl Reader {
     pub(super) fn new(handle: &Handle, key: Option<Bytes>) -> Reader {
         let read = Read::Linearizable;
         mutate!(read, FirstReadIsLocal => Read::Local);
-        Reader { asked: handle.is_client().then(|| key.into_iter().collect()), ranges: Vec::new(), read }
+        Reader {
+            asked: handle.is_client().then(|| key.into_iter().collect()),
+            ranges: Vec::new(),
+            read,
+        }
     }
 
     fn next_read(&mut self) -> Read {
         mem::replace(&mut self.read, Read::Local)
     }
 
-    /// Returns a new state. A client also fetches the `optional` keys, as far as they fit into its first
-    /// request.
+    /// Returns a new state. A client also fetches the `optional` keys, as far as they fit into its
+    /// first request.
     pub(super) async fn read(
         &mut self,
         handle: &Handle,
@@ -132,7 +148,9 @@ impl Reader {
         end: Instant,
     ) -> Result<State, Error> {
         let Some(asked) = &self.asked else {
-            return Ok(State::of(Stored::All(handle.until(end).view_with(self.next_read()).await?)));
+            return Ok(State::of(Stored::All(
+                handle.until(end).view_with(self.next_read()).await?,
+            )));
         };
         let keys: Vec<Bytes> = asked.iter().cloned().collect();
         let mut optional = optional().difference(asked).cloned().collect();
@@ -163,8 +181,8 @@ impl Reader {
                 None => self.ranges.push(query.clone()),
             }
         }
-        // A range would fit the known keys only if nothing at all was written since, so it is fetched
-        // together with them.
+        // A range would fit the known keys only if nothing at all was written since, so it is
+        // fetched together with them.
         if let Stored::Some(mut fetched) = state.stored
             && missing.ranges.is_empty()
         {
@@ -190,7 +208,8 @@ impl Reader {
             let answer = handle.ask(request, answered!(LookedUp)).await?;
             let mut lookups = answer.keys.into_iter();
             for (place, key) in mem::take(&mut left).into_iter().enumerate() {
-                let left_out = fetched.add(key, lookups.next().unwrap_or(Lookup::LeftOut), answer.revision);
+                let left_out =
+                    fetched.add(key, lookups.next().unwrap_or(Lookup::LeftOut), answer.revision);
                 left.extend(left_out.filter(|_| place < needed));
             }
             for (query, found) in mem::take(&mut ranges).into_iter().zip(answer.ranges) {

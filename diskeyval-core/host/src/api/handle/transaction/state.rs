@@ -1,4 +1,5 @@
-//! The state that the function of a transaction sees: the store at one revision, and the commits before it in its chain.
+//! The state that the function of a transaction sees: the store at one revision, and the commits
+//! before it in its chain.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,14 +11,15 @@ use super::blind::sum_of;
 use super::footprint::{Footprint, within};
 use super::reader::Fetched;
 
-/// The commit number of what is only predicted: a sum, or the name of an appended key. No commit has it, so none can check such a key.
+/// The commit number of what is only predicted: a sum, or the name of an appended key. No commit
+/// has it, so none can check such a key.
 const PREDICTED: usize = 0;
 
 /// Keys of one revision, with the changes of a chain on top.
 pub(super) struct State {
     pub(super) stored: Stored,
-    /// The changes whose commits are on their way, each with the number of its commit. A value has the revision 0, which the leader
-    /// replaces by that of the last commit.
+    /// The changes whose commits are on their way, each with the number of its commit. A value has
+    /// the revision 0, which the leader replaces by that of the last commit.
     sent: BTreeMap<Bytes, (Option<Versioned>, usize)>,
     /// The keys that these commits add to, and that a client has not fetched.
     unknown_sums: BTreeSet<Bytes>,
@@ -105,13 +107,19 @@ impl State {
         }
         let mut count = self.stored.count(range)?;
         for (key, (sent, _)) in within(&self.sent, range) {
-            count = (count + u64::from(sent.is_some())).saturating_sub(self.stored.contains(key)?.into());
+            count = (count + u64::from(sent.is_some()))
+                .saturating_sub(self.stored.contains(key)?.into());
         }
         Some(count)
     }
 
     /// Returns the first keys of a range, or `None` if a client does not know them.
-    pub(super) fn keys(&self, range: &KeyRange, reversed: bool, limit: usize) -> Option<Vec<Bytes>> {
+    pub(super) fn keys(
+        &self,
+        range: &KeyRange,
+        reversed: bool,
+        limit: usize,
+    ) -> Option<Vec<Bytes>> {
         if self.has_unknown_sum_in(range) {
             return None;
         }
@@ -131,17 +139,20 @@ impl State {
         self.unknown_sums.iter().any(|key| range.contains(key))
     }
 
-    /// Returns the keys that a client has to fetch for a chain with this transaction: those that it has now, and those that it changes
-    /// in its ranges. Without these, the next link could not count.
+    /// Returns the keys that a client has to fetch for a chain with this transaction: those that it
+    /// has now, and those that it changes in its ranges. Without these, the next link could not
+    /// count.
     pub(super) fn keys_for_chain(&self, footprint: &Footprint) -> Vec<Bytes> {
         let Stored::Some(fetched) = &self.stored else { return Vec::new() };
         let changed = footprint.counts.iter().flat_map(|count| footprint.changed_in(&count.asked));
         fetched.keys.keys().chain(changed).cloned().collect()
     }
 
-    /// Returns `true` if a commit can check all these reads. It cannot name the revision of any sent commit but the last.
+    /// Returns `true` if a commit can check all these reads. It cannot name the revision of any
+    /// sent commit but the last.
     pub(super) fn can_check(&self, footprint: &Footprint) -> bool {
-        let mut read = footprint.accesses.iter().filter(|(_, access)| access.read.flatten().is_some());
+        let mut read =
+            footprint.accesses.iter().filter(|(_, access)| access.read.flatten().is_some());
         read.all(|(key, _)| self.sent.get(key).is_none_or(|(_, commit)| *commit == self.commits))
     }
 
@@ -153,7 +164,9 @@ impl State {
         self.commits += 1;
         for (key, access) in &footprint.accesses {
             match &access.change {
-                Some(Change::Set(value, _)) => self.send(key.clone(), Some(value.clone()), self.commits),
+                Some(Change::Set(value, _)) => {
+                    self.send(key.clone(), Some(value.clone()), self.commits)
+                }
                 Some(Change::Deleted) => self.send(key.clone(), None, self.commits),
                 None => {}
             }
@@ -162,7 +175,8 @@ impl State {
             self.predict_sum(key, *by);
         }
         for (nth, (prefix, value, _)) in (0..=u16::MAX).zip(&footprint.appends) {
-            let key = appended_key(prefix, self.revision().saturating_add(self.commits as u64), nth);
+            let key =
+                appended_key(prefix, self.revision().saturating_add(self.commits as u64), nth);
             if let Stored::Some(fetched) = &mut self.stored {
                 fetched.keys.entry(key.clone()).or_insert(None);
             }
@@ -171,7 +185,8 @@ impl State {
         self
     }
 
-    /// Another process may add to the key before this commit does. The key then has the expected revision, but another sum.
+    /// Another process may add to the key before this commit does. The key then has the expected
+    /// revision, but another sum.
     fn predict_sum(&mut self, key: &Bytes, by: i64) {
         if !self.has(key) {
             self.unknown_sums.insert(key.clone());

@@ -34,7 +34,10 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
             assert!(has_help, "every family has a description: {line}");
             let (name, kind) = described.split_once(' ').expect(line);
             assert!(is_name(name) && matches!(kind, "counter" | "gauge" | "histogram"), "{line}");
-            assert!(families.iter().all(|(other, _)| *other != name), "a family is described once: {line}");
+            assert!(
+                families.iter().all(|(other, _)| *other != name),
+                "a family is described once: {line}"
+            );
             families.push((name, kind));
             has_help = false;
             continue;
@@ -47,10 +50,14 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
             has_help = true;
         } else {
             let sample = line.strip_prefix(family).expect(line);
-            let sample = if kind == "counter" { sample.strip_prefix("_total").expect(line) } else { sample };
-            let parts: &[&str] = if kind == "histogram" { &["_bucket", "_count", "_sum"] } else { &[""] };
-            let (part, sample) =
-                parts.iter().find_map(|part| Some((*part, sample.strip_prefix(part)?))).expect(line);
+            let sample =
+                if kind == "counter" { sample.strip_prefix("_total").expect(line) } else { sample };
+            let parts: &[&str] =
+                if kind == "histogram" { &["_bucket", "_count", "_sum"] } else { &[""] };
+            let (part, sample) = parts
+                .iter()
+                .find_map(|part| Some((*part, sample.strip_prefix(part)?)))
+                .expect(line);
             let mut rest = sample;
             while let Some(label) = rest.strip_prefix(['{', ',']) {
                 let (name, value) = label.split_once("=\"").expect(line);
@@ -85,14 +92,14 @@ fn the_text_follows_the_grammar_and_has_every_counter() {
     let counters = families.iter().filter(|(_, kind)| *kind == "counter").count();
     assert_eq!(counters, json.as_object().expect("an object").len());
     for part in [
-        "# TYPE diskeyval_elections_started counter\n\
-         # HELP diskeyval_elections_started Elections that this node started, without pre-votes.\n\
-         diskeyval_elections_started_total 7\n",
+        "# TYPE diskeyval_elections_started counter\n# HELP diskeyval_elections_started Elections \
+         that this node started, without pre-votes.\ndiskeyval_elections_started_total 7\n",
         "# TYPE diskeyval_log_bytes gauge\n# UNIT diskeyval_log_bytes bytes\n",
         "\ndiskeyval_log_bytes 1000\n",
         "\ndiskeyval_keys 3\n",
         "{le=\"0.5\"} 0\ndiskeyval_read_duration_seconds_bucket{le=\"1.0\"} 1\n",
-        "{le=\"+Inf\"} 1\ndiskeyval_read_duration_seconds_count 1\ndiskeyval_read_duration_seconds_sum 0.7\n",
+        "{le=\"+Inf\"} 1\ndiskeyval_read_duration_seconds_count \
+         1\ndiskeyval_read_duration_seconds_sum 0.7\n",
         "\ndiskeyval_leader 1\n",
         "\ndiskeyval_member_lag{member=\"n2\"} 2000\n",
     ] {
@@ -108,7 +115,8 @@ fn names_are_escaped_and_a_repeated_one_has_the_first_expiry() {
     let text = openmetrics(&status, &Metrics::default());
     checked(&text);
     for part in [
-        "{kind=\"ca\",name=\"</main><script>alert(\\\"1\\\")</script>\\n'{content}\\\\\"} 1000000000\n",
+        "{kind=\"ca\",name=\"</main><script>alert(\\\"1\\\")</script>\\n'{content}\\\\\"} \
+         1000000000\n",
         "{kind=\"own\",name=\"n1\"} 3000000000\n",
         "\ndiskeyval_member_silent_seconds{member=\"n2\"} 12.034\n",
         "\ndiskeyval_member_round_trip_seconds{member=\"n2\"} 0.070250\n",

@@ -72,7 +72,8 @@ fn explained(world: &mut World, node: &str) -> String {
 fn with_slow_disks(nodes: &str) -> World {
     let mut world = World::default();
     run(&mut world, &["cluster 3", "disk", "start", "elect n2"]);
-    let (hold, release) = (alloc::format!("hold-disk {nodes}"), alloc::format!("release-disk {nodes}"));
+    let (hold, release) =
+        (alloc::format!("hold-disk {nodes}"), alloc::format!("release-disk {nodes}"));
     for _ in 0..6 {
         run(&mut world, &[&hold, "set n2 k v", "advance 700ms", &release]);
     }
@@ -82,7 +83,10 @@ fn with_slow_disks(nodes: &str) -> World {
 fn recovers(mut world: World) {
     run(&mut world, &["release-disk", "advance 7s"]);
     let text = explained(&mut world, "n2");
-    assert!(text.contains("leaders in a row were lost") && !text.contains("`electionTimeoutMs`"), "{text}");
+    assert!(
+        text.contains("leaders in a row were lost") && !text.contains("`electionTimeoutMs`"),
+        "{text}"
+    );
     run(&mut world, &["advance 4s"]);
     for node in ["n1", "n2", "n3"] {
         let text = explained(&mut world, node);
@@ -108,7 +112,10 @@ fn each_node_names_its_slow_disk_until_the_disk_is_fast_again() {
 fn a_node_with_a_fast_disk_names_the_slow_voters() {
     let mut world = with_slow_disks("n2 n3");
     let text = explained(&mut world, "n1");
-    assert!(text.contains("for n2 and n3 to store") && text.contains("`electionTimeoutMs`"), "{text}");
+    assert!(
+        text.contains("for n2 and n3 to store") && text.contains("`electionTimeoutMs`"),
+        "{text}"
+    );
     assert!(!text.contains("an fsync takes"), "{text}");
     recovers(world);
 }
@@ -142,11 +149,18 @@ fn a_vote_is_measured_although_the_next_election_has_begun() {
             handed_over: false,
             configuration,
         };
-        times.sent(&voter, &Outgoing::DurableMessage(DurableMessage::VoteRequest(request)), at(millis));
+        times.sent(
+            &voter,
+            &Outgoing::DurableMessage(DurableMessage::VoteRequest(request)),
+            at(millis),
+        );
     }
     let vote = DurableMessage::VoteReply { term: Term(1), pre: false, granted: true };
     times.received(&voter, &vote, at(700));
-    assert_eq!(times.too_slow(at(700), TIMEOUT, None).peers, [(voter.clone(), Duration::from_millis(700))]);
+    assert_eq!(
+        times.too_slow(at(700), TIMEOUT, None).peers,
+        [(voter.clone(), Duration::from_millis(700))]
+    );
     times.link_down(&voter);
     assert_eq!(times.too_slow(at(700), TIMEOUT, None).peers, []);
 }

@@ -1,8 +1,8 @@
 //! Checks each message from the member as it arrives, and puts it into the backlog.
 //!
-//! The observer enters the term of every entry, snapshot and `LedBy` at once (`Raft::raise_term`). So it
-//! never follows an older leader, which may lack those committed entries. An implausible term closes the
-//! connection.
+//! The observer enters the term of every entry, snapshot and `LedBy` at once (`Raft::raise_term`).
+//! So it never follows an older leader, which may lack those committed entries. An implausible term
+//! closes the connection.
 
 use super::{NodeParts, Subscription};
 use crate::engine::observer::backlog::Backlog;
@@ -28,8 +28,8 @@ impl Subscription {
         }
     }
 
-    /// Handles one message, or queues it in the backlog. Returns the snapshot that it completes, if any. An
-    /// error closes the connection.
+    /// Handles one message, or queues it in the backlog. Returns the snapshot that it completes, if
+    /// any. An error closes the connection.
     fn on_arrival(
         &mut self,
         conn: ConnId,
@@ -49,7 +49,9 @@ impl Subscription {
         }
         match message {
             ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
-            ClientMessage::State { bytes, done } => return self.on_snapshot_chunk(&bytes, done, node),
+            ClientMessage::State { bytes, done } => {
+                return self.on_snapshot_chunk(&bytes, done, node);
+            }
             ClientMessage::LedBy { ref id, term } => {
                 self.check_tail_at_led_by(id.as_ref(), node)?;
                 node.raft.raise_term(term)?;
@@ -81,7 +83,8 @@ impl Subscription {
         }
     }
 
-    /// Queues the encoded entries that begin at the index `first`, and stores as many as the log can take.
+    /// Queues the encoded entries that begin at the index `first`, and stores as many as the log
+    /// can take.
     fn on_entries(
         &mut self,
         first: Index,
@@ -90,14 +93,15 @@ impl Subscription {
     ) -> Result<(), CloseReason> {
         let entries = read_batch(encoded).map_err(|_| CloseReason::Malformed)?;
         for entry in &entries {
-            if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster) {
+            if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster)
+            {
                 return Err(CloseReason::Malformed);
             }
             node.raft.raise_term(entry.term)?;
         }
         self.backlog.push_entries(first, entries)?;
-        // The uplink switches to another member unless it sees progress. Entries count as progress only while
-        // the observer catches up, because a lagging member sends entries, too.
+        // The uplink switches to another member unless it sees progress. Entries count as progress
+        // only while the observer catches up, because a lagging member sends entries, too.
         if self.caught_up.is_none() {
             self.uplink.record_progress();
         }
@@ -112,7 +116,9 @@ impl Subscription {
         node: &mut NodeParts<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
         self.uplink.record_progress();
-        let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else { return Ok(None) };
+        let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else {
+            return Ok(None);
+        };
         if snapshot.genesis.cluster != self.cluster {
             return Err(CloseReason::Malformed);
         }

@@ -1,17 +1,17 @@
 //! Where in the log the feed of committed entries begins.
 //!
-//! The commit index is not stored. So after a restart, the log has a *tail* above the commit index, which is
-//! usually committed but may not be. Fetching all of it again would be safe, but slow. Instead the observer
-//! fetches only its last entry again.
+//! The commit index is not stored. So after a restart, the log has a *tail* above the commit index,
+//! which is usually committed but may not be. Fetching all of it again would be safe, but slow.
+//! Instead the observer fetches only its last entry again.
 //!
-//! Say the commit index is 80, and the log ends at 100. The observer asks for the feed after 99, and one of
-//! three things happens:
+//! Say the commit index is 80, and the log ends at 100. The observer asks for the feed after 99,
+//! and one of three things happens:
 //!
-//! 1. The member sends entry 100 with the same term. Then the whole log matches (Log Matching), and the
-//!    commit index becomes 100.
+//! 1. The member sends entry 100 with the same term. Then the whole log matches (Log Matching), and
+//!    the commit index becomes 100.
 //! 2. The member sends entry 100 with another term. Storing it fails with `LogMismatch`.
-//! 3. The member lacks entry 100. It sends no entry before `LedBy`, the message that follows all entries that
-//!    it has applied.
+//! 3. The member lacks entry 100. It sends no entry before `LedBy`, the message that follows all
+//!    entries that it has applied.
 //!
 //! In cases 2 and 3, the observer connects again, and asks for the feed after 80.
 
@@ -64,8 +64,8 @@ impl Subscription {
         Ok(())
     }
 
-    /// Makes every later feed begin at the commit index (cases 2 and 3). Returns the reason for closing this
-    /// connection.
+    /// Makes every later feed begin at the commit index (cases 2 and 3). Returns the reason for
+    /// closing this connection.
     pub(super) fn restart_feed_at_commit(&mut self) -> CloseReason {
         self.feed_start.distrusts_tail = true;
         self.backlog = Backlog::default();

@@ -11,8 +11,8 @@ use crate::types::Index;
 pub(in crate::engine::observer) enum Mode {
     /// The committed entries, and answers to its requests. This is the usual mode.
     Feed,
-    /// Only the member's status. The node's files are damaged, or its cluster is gone. From the status it
-    /// decides whether to reset, and start again empty (`observer.rs`).
+    /// Only the member's status. The node's files are damaged, or its cluster is gone. From the
+    /// status it decides whether to reset, and start again empty (`observer.rs`).
     Inquiry,
 }
 
@@ -26,7 +26,9 @@ impl Mode {
     pub(super) fn ignores(self, message: &ClientMessage) -> bool {
         let is_of_feed = matches!(
             message,
-            ClientMessage::Entries { .. } | ClientMessage::State { .. } | ClientMessage::LedBy { .. }
+            ClientMessage::Entries { .. }
+                | ClientMessage::State { .. }
+                | ClientMessage::LedBy { .. }
         );
         self == Mode::Inquiry && is_of_feed
     }

@@ -1,8 +1,8 @@
-//! What an observer sends to its member, and the answers: the node's own writes and reads, and questions for
-//! the member's status.
+//! What an observer sends to its member, and the answers: the node's own writes and reads, and
+//! questions for the member's status.
 //!
-//! An observer reads from its own state. It asks the member only for a read of no keys, as a barrier: the
-//! answer follows all entries up to the read index.
+//! An observer reads from its own state. It asks the member only for a read of no keys, as a
+//! barrier: the answer follows all entries up to the read index.
 
 use alloc::vec::Vec;
 
@@ -17,7 +17,8 @@ const ANSWER_TIMEOUT_MS: u64 = 2000;
 
 /// The id of the question for the status. No read of the node has this id.
 const STATUS_QUESTION: u64 = 0;
-/// The id of the read in [`Subscription::ask_for_up_to_date_status`]. No read of the node has this id.
+/// The id of the read in [`Subscription::ask_for_up_to_date_status`]. No read of the node has this
+/// id.
 const READ_BEFORE_STATUS_QUESTION: u64 = u64::MAX;
 
 impl Subscription {
@@ -37,14 +38,14 @@ impl Subscription {
         self.ask(STATUS_QUESTION, ClientQuestion::Status);
     }
 
-    /// Asks for a linearizable read, whose success proves that the member is up to date. `on_answer` then
-    /// asks for the status.
+    /// Asks for a linearizable read, whose success proves that the member is up to date.
+    /// `on_answer` then asks for the status.
     pub(super) fn ask_for_up_to_date_status(&mut self) {
         self.ask_for_read(READ_BEFORE_STATUS_QUESTION, Read::Linearizable);
     }
 
-    /// Handles an answer, which the member gave with its log applied up to `applied`. Returns the member's
-    /// status if the answer has it.
+    /// Handles an answer, which the member gave with its log applied up to `applied`. Returns the
+    /// member's status if the answer has it.
     pub(super) fn on_answer(
         &mut self,
         question_id: u64,
@@ -58,12 +59,12 @@ impl Subscription {
                 return self.status_of_member();
             }
             (READ_BEFORE_STATUS_QUESTION, Ok(_)) => self.ask_for_status(),
-            // The answer to a read. Failed answers with the two reserved ids land here too, but no pending
-            // read has those ids.
+            // The answer to a read. Failed answers with the two reserved ids land here too, but no
+            // pending read has those ids.
             (_, answer) => {
                 self.uplink.record_answer(applied, &answer);
-                // The member has applied at least its read index, so its `applied` serves as the read index
-                // here.
+                // The member has applied at least its read index, so its `applied` serves as the
+                // read index here.
                 let read_index = answer.is_ok().then_some(Index(applied));
                 node.requests.question_answered(question_id, read_index);
             }
@@ -76,7 +77,8 @@ impl Subscription {
     }
 
     fn ask(&mut self, question_id: u64, what: ClientQuestion) {
-        // `seen` lets a client demand a recent state for a local read. An observer asks for no local reads.
+        // `seen` lets a client demand a recent state for a local read. An observer asks for no
+        // local reads.
         self.uplink.send(ClientMessage::Ask {
             question: question_id,
             within: ANSWER_TIMEOUT_MS,

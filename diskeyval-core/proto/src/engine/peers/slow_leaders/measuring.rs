@@ -1,4 +1,5 @@
-//! A follower's side of a complaint: it sends echo requests, lets `round_trips.rs` judge their times, and complains.
+//! A follower's side of a complaint: it sends echo requests, lets `round_trips.rs` judge their
+//! times, and complains.
 
 use core::time::Duration;
 
@@ -7,7 +8,8 @@ use crate::engine::parts::Parts;
 use crate::transport::{Complaint, Service, Transport};
 use crate::types::{Instant, NodeId};
 
-/// Election timeouts after which a node that could not replace the leader checks again whether it could.
+/// Election timeouts after which a node that could not replace the leader checks again whether it
+/// could.
 const RECHECK_TIMEOUTS: u32 = 10;
 
 impl SlowLeaders {
@@ -23,8 +25,15 @@ impl SlowLeaders {
     }
 
     /// Begins a round trip to a linked peer, unless one is under way.
-    pub(in crate::engine) fn request_echo(&mut self, transport: &mut Transport, peer: &NodeId, now: Instant) {
-        if !self.round_trips.awaits_echo(peer) && transport.send_service(peer, Service::EchoRequest, &[]) {
+    pub(in crate::engine) fn request_echo(
+        &mut self,
+        transport: &mut Transport,
+        peer: &NodeId,
+        now: Instant,
+    ) {
+        if !self.round_trips.awaits_echo(peer)
+            && transport.send_service(peer, Service::EchoRequest, &[])
+        {
             self.round_trips.begin(peer, now);
         }
     }
@@ -53,8 +62,8 @@ impl SlowLeaders {
 
         // Measure only if this node could lead, and the others form a majority without the leader.
         let configuration = node.raft.configuration();
-        let could_lead =
-            configuration.is_admitted_voter(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
+        let could_lead = configuration.is_admitted_voter(own_id, node.own.incarnation)
+            && !node.raft.is_disk_full(own_id);
         let has_majority_without_leader = configuration.is_majority(|id| *id != leader);
         if !could_lead || !has_majority_without_leader {
             self.round_trips.forget_leader();
@@ -63,12 +72,14 @@ impl SlowLeaders {
         }
 
         let metrics = &node.requests.metrics;
-        let failed_calls = node.requests.overloads + metrics.proposal_timeouts + metrics.read_barriers_failed;
+        let failed_calls =
+            node.requests.overloads + metrics.proposal_timeouts + metrics.read_barriers_failed;
         self.round_trips.record_failed_calls(failed_calls, now, timeout);
         let verdict = self.round_trips.judge(own_id, &leader, configuration, now, timeout);
 
         self.send_echo_requests(node, &leader);
-        self.next_measurement_at = Some(now + self.round_trips.time_to_next_measurement(now, timeout));
+        self.next_measurement_at =
+            Some(now + self.round_trips.time_to_next_measurement(now, timeout));
 
         if let Some((round_trip_ms, urgency)) = verdict {
             let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
@@ -77,7 +88,8 @@ impl SlowLeaders {
         }
     }
 
-    /// Begins a round trip to the leader. If the leader may be slow, also times the other voters, to compare.
+    /// Begins a round trip to the leader. If the leader may be slow, also times the other voters,
+    /// to compare.
     fn send_echo_requests(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
         let times_all_voters = self.round_trips.suspects_leader();
         for voter in node.raft.configuration().names() {

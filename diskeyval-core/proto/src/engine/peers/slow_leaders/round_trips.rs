@@ -1,12 +1,13 @@
 //! Decides from round trips whether a voter complains of its leader.
 //!
-//! In each *round*, the voter times an echo request. The echo waits for the bytes queued before it and for a
-//! turn of the peer, but for no disk. A round is *slow* if the round trip to the leader takes at least
-//! [`MIN_SLOW_ROUND_TRIP`], and over [`SLOW_FACTOR`] times as long as the round trips to a majority without the
-//! leader. The voter complains once the time in slow rounds exceeds the time in other rounds by a *window*.
+//! In each *round*, the voter times an echo request. The echo waits for the bytes queued before it
+//! and for a turn of the peer, but for no disk. A round is *slow* if the round trip to the leader
+//! takes at least [`MIN_SLOW_ROUND_TRIP`], and over [`SLOW_FACTOR`] times as long as the round
+//! trips to a majority without the leader. The voter complains once the time in slow rounds exceeds
+//! the time in other rounds by a *window*.
 //!
-//! A snapshot transfer makes round trips long, and a few calls fail, under any leader. So during a transfer,
-//! only calls that keep failing make a complaint urgent.
+//! A snapshot transfer makes round trips long, and a few calls fail, under any leader. So during a
+//! transfer, only calls that keep failing make a complaint urgent.
 
 use core::time::Duration;
 
@@ -42,8 +43,9 @@ pub(super) struct RoundTrips {
     leader_round_trip: Duration,
     /// The time in slow rounds, less the time in other rounds.
     slow_for: Duration,
-    /// The evidence that calls fail: a sum like `slow_for`, of the slow rounds that take an election timeout.
-    /// A failed call adds much more. During a snapshot transfer, only slow rounds after a failed call count.
+    /// The evidence that calls fail: a sum like `slow_for`, of the slow rounds that take an
+    /// election timeout. A failed call adds much more. During a snapshot transfer, only slow rounds
+    /// after a failed call count.
     failing_for: Duration,
     /// The total number of failed calls at this node, as of the last round.
     failed_calls: u64,
@@ -98,8 +100,8 @@ impl RoundTrips {
         self.snapshot_transfer_until = Instant::ZERO;
     }
 
-    /// Records a report that the leader sends a snapshot. A transfer begins some seconds before its first
-    /// report, so the calls that have failed until then do not count.
+    /// Records a report that the leader sends a snapshot. A transfer begins some seconds before its
+    /// first report, so the calls that have failed until then do not count.
     pub(super) fn record_snapshot_transfer(&mut self, now: Instant, valid_for: Duration) {
         let is_first_report = !self.has_snapshot_transfer(now);
         mutate!(is_first_report, DelaysOfACopyAreUrgent => false);
@@ -114,7 +116,8 @@ impl RoundTrips {
         now < self.snapshot_transfer_until
     }
 
-    /// Returns `true` if long round trips are expected, so that only calls that keep failing are urgent.
+    /// Returns `true` if long round trips are expected, so that only calls that keep failing are
+    /// urgent.
     fn expects_delays(&self, now: Instant) -> bool {
         let expects_delays = self.has_snapshot_transfer(now);
         mutate!(expects_delays, DelaysOfACopyAreUrgent => false);
@@ -131,7 +134,8 @@ impl RoundTrips {
         self.back_offs = MAX_BACK_OFFS.min(self.back_offs + 1);
     }
 
-    /// Records the time of a complaint. The first one after a quiet period restores the base window.
+    /// Records the time of a complaint. The first one after a quiet period restores the base
+    /// window.
     fn record_complaint(&mut self, now: Instant) {
         if now.since(self.complained_at) >= BACK_OFF_PERIOD {
             self.back_offs = 0;
@@ -139,7 +143,8 @@ impl RoundTrips {
         self.complained_at = now;
     }
 
-    /// Returns the last round trip to a peer, or the age of an unanswered request if that is longer.
+    /// Returns the last round trip to a peer, or the age of an unanswered request if that is
+    /// longer.
     fn round_trip_to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
         let timing = self.peers.get(peer)?;
         let unanswered_for = timing.requested_at.map_or(Duration::ZERO, |at| now.since(at));
@@ -151,17 +156,28 @@ impl RoundTrips {
         self.leader_round_trip >= MIN_SLOW_ROUND_TRIP || !self.slow_for.is_zero()
     }
 
-    /// Returns the time until the next round. It has jitter, because a CPU limit stops a process at regular
-    /// intervals.
-    pub(super) fn time_to_next_measurement(&self, now: Instant, election_timeout: Duration) -> Duration {
+    /// Returns the time until the next round. It has jitter, because a CPU limit stops a process at
+    /// regular intervals.
+    pub(super) fn time_to_next_measurement(
+        &self,
+        now: Instant,
+        election_timeout: Duration,
+    ) -> Duration {
         let min = if self.suspects_leader() { election_timeout / 2 } else { election_timeout * 2 };
-        let [jitter, ..] = xxh3_64(&now.since(Instant::ZERO).as_nanos().to_le_bytes()).to_le_bytes();
+        let [jitter, ..] =
+            xxh3_64(&now.since(Instant::ZERO).as_nanos().to_le_bytes()).to_le_bytes();
         min + min * jitter.into() / 256
     }
 
-    /// Records the total number of calls that have timed out at this node, or were refused as overloaded.
-    /// Round trips do not show all of that: writes can queue in the log of the leader, where no echo waits.
-    pub(super) fn record_failed_calls(&mut self, total: u64, now: Instant, election_timeout: Duration) {
+    /// Records the total number of calls that have timed out at this node, or were refused as
+    /// overloaded. Round trips do not show all of that: writes can queue in the log of the leader,
+    /// where no echo waits.
+    pub(super) fn record_failed_calls(
+        &mut self,
+        total: u64,
+        now: Instant,
+        election_timeout: Duration,
+    ) {
         let has_new_failure = total > self.failed_calls;
         self.failed_calls = total;
         if !has_new_failure || self.slow_for.is_zero() {
@@ -170,11 +186,13 @@ impl RoundTrips {
         let base_window = election_timeout * WINDOW_TIMEOUTS;
         self.recent_failure_until = now + base_window / 3;
         if !self.expects_delays(now) {
-            self.failing_for = (self.failing_for + base_window / 3).min(base_window + base_window / 4);
+            self.failing_for =
+                (self.failing_for + base_window / 3).min(base_window + base_window / 4);
         }
     }
 
-    /// Ends a round. If this voter complains, returns the slow round trip in milliseconds, and the urgency.
+    /// Ends a round. If this voter complains, returns the slow round trip in milliseconds, and the
+    /// urgency.
     pub(super) fn judge(
         &mut self,
         own_id: &NodeId,
@@ -190,21 +208,27 @@ impl RoundTrips {
         self.leader_round_trip = round_trip;
 
         let is_much_faster = |id: &NodeId| {
-            id == own_id || self.round_trip_to(id, now).is_some_and(|time| time * SLOW_FACTOR < round_trip)
+            id == own_id
+                || self.round_trip_to(id, now).is_some_and(|time| time * SLOW_FACTOR < round_trip)
         };
         let is_slow = round_trip >= MIN_SLOW_ROUND_TRIP && voters.is_majority(is_much_faster);
         mutate!(is_slow, EqualLeaderYields => round_trip >= MIN_SLOW_ROUND_TRIP);
 
         let base_window = election_timeout * WINDOW_TIMEOUTS;
         let window = base_window * BACK_OFF_FACTOR.pow(self.back_offs);
-        // The margin lets a complaint outlast a few good rounds, until the other voters complain, too.
+        // The margin lets a complaint outlast a few good rounds, until the other voters complain,
+        // too.
         let max_sum = window + base_window / 4;
         let add_round = |sum: Duration, weight: Duration, is_bad: bool| {
             if is_bad { (sum + weight).min(max_sum) } else { sum.saturating_sub(weight) }
         };
         self.slow_for = add_round(self.slow_for, round_length, is_slow);
         self.failing_for = if self.expects_delays(now) {
-            add_round(self.failing_for, round_length / 2, is_slow && now < self.recent_failure_until)
+            add_round(
+                self.failing_for,
+                round_length / 2,
+                is_slow && now < self.recent_failure_until,
+            )
         } else {
             add_round(self.failing_for, round_length, is_slow && round_trip >= election_timeout)
         };
@@ -230,7 +254,8 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_millis(300);
 
-    /// Runs rounds with these milliseconds to the leader and to the third voter, and returns the last urgency.
+    /// Runs rounds with these milliseconds to the leader and to the third voter, and returns the
+    /// last urgency.
     fn run(trips: &mut RoundTrips, rounds: u32, times: [u64; 2]) -> Option<Urgency> {
         let names = ["a", "b", "c"].map(|name| NodeId::new(name).expect("a name"));
         let mut found = None;
@@ -240,7 +265,13 @@ mod tests {
                 trips.begin(peer, now);
                 trips.end(peer, now + Duration::from_millis(time));
             }
-            found = trips.judge(&names[2], &names[0], Configuration::ByName(&names), now + TIMEOUT, TIMEOUT);
+            found = trips.judge(
+                &names[2],
+                &names[0],
+                Configuration::ByName(&names),
+                now + TIMEOUT,
+                TIMEOUT,
+            );
         }
         found.map(|(_, urgency)| urgency)
     }
@@ -263,7 +294,8 @@ mod tests {
         // `every` is the number of rounds from one failed call to the next.
         let first_urgent_round = |has_transfer, every: u64| {
             let mut trips = RoundTrips::default();
-            trips.record_snapshot_transfer(Instant::ZERO, BACK_OFF_PERIOD * u32::from(has_transfer));
+            trips
+                .record_snapshot_transfer(Instant::ZERO, BACK_OFF_PERIOD * u32::from(has_transfer));
             (1..1000).find(|round| {
                 trips.record_failed_calls(round / every, trips.judged_at, TIMEOUT);
                 run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
@@ -297,7 +329,10 @@ mod tests {
             [Some(Urgency::BackingOff), Some(Urgency::Replace)]
         );
         for (quiet, urgency) in [(11_000, Urgency::BackingOff), (12_000, Urgency::Replace)] {
-            assert_eq!([run(&mut trips, quiet, [1, 1]), run(&mut trips, 21, [50, 1])], [None, Some(urgency)]);
+            assert_eq!(
+                [run(&mut trips, quiet, [1, 1]), run(&mut trips, 21, [50, 1])],
+                [None, Some(urgency)]
+            );
         }
     }
 }

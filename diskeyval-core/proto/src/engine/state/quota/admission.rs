@@ -1,19 +1,25 @@
 //! Decides whether a write fits into the quota of the cluster.
 //!
-//! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
-//! ignores quotas, so members with different quotas reach the same state.
+//! Only the leader checks, before it appends a write, and it assumes that all entries before that
+//! write take effect. Applying an entry ignores quotas, so members with different quotas reach the
+//! same state.
 //!
-//! A full store must still be able to clean itself up, and to hand out *locks* (keys with a reserved prefix), since the job that cleans
-//! up may need one. So there is a *reserve* of an eighth above the quota, and a write is accepted if any of these rules accepts it:
+//! A full store must still be able to clean itself up, and to hand out *locks* (keys with a
+//! reserved prefix), since the job that cleans up may need one. So there is a *reserve* of an
+//! eighth above the quota, and a write is accepted if any of these rules accepts it:
 //!
 //! 1. It adds nothing, or the state stays within the quota.
 //! 2. It adds only times to live, and the state stays within quota plus reserve.
-//! 3. It adds only locks, and the state stays within quota plus reserve, or all locks together stay within [`lock_room`].
-//! 4. It is a *balanced* batch, one that frees at least as much as it adds, and the reserve is not used up yet.
+//! 3. It adds only locks, and the state stays within quota plus reserve, or all locks together stay
+//!    within [`lock_room`].
+//! 4. It is a *balanced* batch, one that frees at least as much as it adds, and the reserve is not
+//!    used up yet.
 //!
-//! Rules 1 to 3 ignore what a write deletes. So without rule 4, a full store could not rename a key: "delete `a`, set `b`" adds `b`.
+//! Rules 1 to 3 ignore what a write deletes. So without rule 4, a full store could not rename a
+//! key: "delete `a`, set `b`" adds `b`.
 //!
-//! If other keys fill quota and reserve, and locks then fill their room, the state has one and a quarter times the quota.
+//! If other keys fill quota and reserve, and locks then fill their room, the state has one and a
+//! quarter times the quota.
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -22,7 +28,8 @@ use crate::raft::Raft;
 use crate::types::{Content, NodeId, Refusal};
 
 impl Quota {
-    /// Returns `true` if writes of so many bytes, and of an eighth of the quota, fit even though no pending deletion is applied yet.
+    /// Returns `true` if writes of so many bytes, and of an eighth of the quota, fit even though no
+    /// pending deletion is applied yet.
     #[inline]
     pub(in crate::engine) fn has_headroom(&self, bytes: usize, raft: &Raft, kv: &Machine) -> bool {
         self.of_cluster().is_none_or(|quota| {
@@ -62,14 +69,19 @@ fn lock_room(quota: usize) -> usize {
     quota / 8
 }
 
-/// Returns `true` if any rule accepts a write. The entries before the write add at most `pending` bytes.
+/// Returns `true` if any rule accepts a write. The entries before the write add at most `pending`
+/// bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
     let write = WriteNearQuota { quota, content, pending, kv, growth: kv.growth(content) };
     if write.fits_quota() || write.fits_as_times_to_live() {
         return true;
     }
-    let fits = if write.adds_only_locks() { write.fits_as_locks() } else { write.fits_as_balanced_batch() };
+    let fits = if write.adds_only_locks() {
+        write.fits_as_locks()
+    } else {
+        write.fits_as_balanced_batch()
+    };
     mutate!(fits, NoReserve => false);
     fits
 }
@@ -82,7 +94,8 @@ struct WriteNearQuota<'w> {
     pending: usize,
     /// The applied state.
     kv: &'w Machine,
-    /// What the write adds to keys and values (`pairs`) and to times to live (`expiries`). `locks` is the part of both that is for locks.
+    /// What the write adds to keys and values (`pairs`) and to times to live (`expiries`). `locks`
+    /// is the part of both that is for locks.
     growth: Growth,
 }
 
@@ -105,8 +118,9 @@ impl WriteNearQuota<'_> {
 
     /// Checks rule 4, for a write that adds more than locks.
     ///
-    /// The rule needs a limit, because balanced batches can grow the state. "Delete `a`, set `b`" and "delete `a`, set `c`" are both
-    /// balanced while neither is applied, but only the first one frees `a`.
+    /// The rule needs a limit, because balanced batches can grow the state. "Delete `a`, set `b`"
+    /// and "delete `a`, set `c`" are both balanced while neither is applied, but only the first one
+    /// frees `a`.
     fn fits_as_balanced_batch(&self) -> bool {
         // Locks have their own room, so they do not use up the reserve here.
         let before_without_locks = self.state_before().saturating_sub(self.kv.lock_bytes());

@@ -6,11 +6,13 @@
 //! 2. the memory that is left after log, buffers and overhead, but at least 3/8 of the memory;
 //! 3. 7/8 of the memory.
 //!
-//! At its start, the node takes the first candidate that holds its stored data, or else the last. So a node that has more data than the
-//! default allows, for example after an upgrade from a release without quotas, still takes writes.
+//! At its start, the node takes the first candidate that holds its stored data, or else the last.
+//! So a node that has more data than the default allows, for example after an upgrade from a
+//! release without quotas, still takes writes.
 //!
-//! A store that has filled its quota may exceed it by the *reserve*, an eighth, and by its locks (`admission.rs`). A restart must not
-//! raise the quota for that. With a first candidate of 800 MiB, and so a reserve of 100 MiB:
+//! A store that has filled its quota may exceed it by the *reserve*, an eighth, and by its locks
+//! (`admission.rs`). A restart must not raise the quota for that. With a first candidate of 800
+//! MiB, and so a reserve of 100 MiB:
 //!
 //! | Keys and values, without locks | Directory created by     | Choice                                                |
 //! |--------------------------------|--------------------------|-------------------------------------------------------|
@@ -18,8 +20,8 @@
 //! | 850 MiB                        | a release without quotas | a later candidate: the upgrade must not stop writes   |
 //! | 950 MiB                        | any release              | a later candidate                                     |
 //!
-//! When the memory changes, the node keeps its candidate, whatever its data has become. More memory does not raise a later candidate
-//! further, since those leave too little room for a snapshot.
+//! When the memory changes, the node keeps its candidate, whatever its data has become. More memory
+//! does not raise a later candidate further, since those leave too little room for a snapshot.
 
 use super::admission::with_reserve;
 use super::{OwnQuota, Quota};
@@ -44,8 +46,8 @@ impl Quota {
         matches!(self.unlowered, OwnQuota::Undecided(_))
     }
 
-    /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
-    /// Returns an event if the quota is above the default.
+    /// Chooses the quota of this member once it has applied what it had stored, and reports the
+    /// quota to the other members. Returns an event if the quota is above the default.
     #[cold]
     pub(in crate::engine) fn choose(
         &mut self,
@@ -72,8 +74,8 @@ impl Quota {
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
     }
 
-    /// Takes the limits that follow from another amount of memory, and reports them to the other members. A lowering for lack of
-    /// memory ends, and the next measurement decides anew.
+    /// Takes the limits that follow from another amount of memory, and reports them to the other
+    /// members. A lowering for lack of memory ends, and the next measurement decides anew.
     pub(in crate::engine) fn set_limits(&mut self, limits: &Limits, transport: &mut Transport) {
         self.log_bytes = limits.log_bytes;
         match (limits.default_quotas(), self.choice) {
@@ -106,7 +108,8 @@ impl StoredData {
         StoredData {
             pair_bytes: kv.pair_bytes().saturating_sub(kv.lock_bytes()),
             total_bytes: kv.bytes().saturating_sub(kv.lock_bytes()),
-            // The incarnation, the id of the directory, records the feature level of its release. Quotas came with level 3.
+            // The incarnation, the id of the directory, records the feature level of its release.
+            // Quotas came with level 3.
             predates_quotas: !incarnation.was_created_by_release_with(Level::Three),
         }
     }

@@ -1,12 +1,14 @@
 //! The reports by which members tell each other their quotas.
 //!
-//! 1. A node that has a quota reports it on each new link, and after each change. Until it has chosen its quota, its
-//!    report names none.
-//! 2. A node remembers the quota of a peer that is down, since that peer has to hold the data when it returns. But it forgets a
-//!    temporary lowering when the link closes: a dead peer could never report the end of the lowering.
-//! 3. A report does not say whether it is lowered. So on a new link, a node reports its unlowered quota first, and the peer takes the
-//!    highest report on a link for the unlowered one.
-//! 4. When its unlowered quota changes, a node first reports none, as at its start. The peer then forgets that highest report.
+//! 1. A node that has a quota reports it on each new link, and after each change. Until it has
+//!    chosen its quota, its report names none.
+//! 2. A node remembers the quota of a peer that is down, since that peer has to hold the data when
+//!    it returns. But it forgets a temporary lowering when the link closes: a dead peer could never
+//!    report the end of the lowering.
+//! 3. A report does not say whether it is lowered. So on a new link, a node reports its unlowered
+//!    quota first, and the peer takes the highest report on a link for the unlowered one.
+//! 4. When its unlowered quota changes, a node first reports none, as at its start. The peer then
+//!    forgets that highest report.
 
 use alloc::format;
 use alloc::string::String;
@@ -25,7 +27,8 @@ pub(super) struct PeerLimits {
     link: ReportLink,
     /// The size limit of the peer's log in memory.
     log_bytes: usize,
-    /// When this report is dropped, unless it is repeated. Set on a new link, since the peer may have restarted without a quota.
+    /// When this report is dropped, unless it is repeated. Set on a new link, since the peer may
+    /// have restarted without a quota.
     pub(super) expires_at: Option<Instant>,
 }
 
@@ -51,7 +54,10 @@ impl Quota {
 
     /// Returns the message with the limits of this node.
     pub(super) fn report(&self) -> Service {
-        Service::Limits { quota: self.in_force().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
+        Service::Limits {
+            quota: self.in_force().map(|quota| quota as u64),
+            log_bytes: self.log_bytes as u64,
+        }
     }
 
     /// Reports a new unlowered quota to all members (rule 4).
@@ -60,7 +66,8 @@ impl Quota {
         transport.send_to_all(|| self.report());
     }
 
-    /// Reports the quota to a newly linked peer. The peer's previous report expires unless it is repeated in time.
+    /// Reports the quota to a newly linked peer. The peer's previous report expires unless it is
+    /// repeated in time.
     pub(in crate::engine) fn link_up(
         &mut self,
         peer: &NodeId,
@@ -109,12 +116,14 @@ impl Quota {
         Some((
             peer.clone(),
             format!(
-                "{peer} is short of memory, and has lowered its quota from {from} to {to} MiB: give it more memory, or stop it"
+                "{peer} is short of memory, and has lowered its quota from {from} to {to} MiB: \
+                 give it more memory, or stop it"
             ),
         ))
     }
 
-    /// Handles the report of a peer. `quota` is `None` while the peer has not chosen one; its earlier quota then stays.
+    /// Handles the report of a peer. `quota` is `None` while the peer has not chosen one; its
+    /// earlier quota then stays.
     pub(in crate::engine) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
         let previous = self.peers.get(from);
@@ -131,15 +140,19 @@ impl Quota {
         self.smallest_valid_for = None;
     }
 
-    /// On an observer, a node outside the membership: adopts the quotas in the status of the member that feeds it.
-    /// They replace all quotas that no present link has reported.
+    /// On an observer, a node outside the membership: adopts the quotas in the status of the member
+    /// that feeds it. They replace all quotas that no present link has reported.
     pub(in crate::engine) fn adopt_from_status(&mut self, members: &[MemberStatus], own: &NodeId) {
         self.peers.retain(|_, reported| matches!(reported.link, ReportLink::Open { .. }));
         for member in members.iter().filter(|member| member.node_id != *own) {
             let Some(quota) = member.quota_bytes else { continue };
             // A status has no limit of the log, so the own limit stands in for it.
-            let reported =
-                PeerLimits { quota, link: ReportLink::Closed, log_bytes: self.log_bytes, expires_at: None };
+            let reported = PeerLimits {
+                quota,
+                link: ReportLink::Closed,
+                log_bytes: self.log_bytes,
+                expires_at: None,
+            };
             self.peers.entry(member.node_id.clone()).or_insert(reported);
         }
         self.smallest_valid_for = None;

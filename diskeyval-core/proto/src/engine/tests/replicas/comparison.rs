@@ -1,4 +1,5 @@
-//! Compares new, removed and admitted replicas with a learner. A new request or field does not compile until it is listed here.
+//! Compares new, removed and admitted replicas with a learner. A new request or field does not
+//! compile until it is listed here.
 
 use super::*;
 use crate::explain::problems::{ProblemKind, problems};
@@ -35,8 +36,12 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
             host_name, machine, secrets; own round_trip
         }));
     }
-    assert!(status.model_bytes >= status.state_bytes + status.log_bytes && status.history_after < revision);
-    let discovery = status.discovery.as_ref().map(|it| (&it.obstacles, it.voters, &it.other_cluster));
+    assert!(
+        status.model_bytes >= status.state_bytes + status.log_bytes
+            && status.history_after < revision
+    );
+    let discovery =
+        status.discovery.as_ref().map(|it| (&it.obstacles, it.voters, &it.other_cluster));
     facts.extend([
         ("problems", format!("{:?}", problems(status))),
         ("discovery", format!("{discovery:?}")),
@@ -46,7 +51,11 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
 }
 
 /// Returns the next request of a list that has each kind.
-fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(&'static str, Request)> {
+fn request_after(
+    request: &Request,
+    answer: Answer,
+    after: Position,
+) -> Option<(&'static str, Request)> {
     let (read, range, ttl) = (Read::Linearizable, KeyRange::one("k"), BUDGET);
     Some(match request {
         Request::Status => ("Write", Request::Write(Command::set("k", "v"))),
@@ -56,23 +65,36 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
         Request::Batch(_) => ("Lease", Request::Lease { handle: 1, ttl }),
         Request::Lease { .. } => ("EndLease", Request::EndLease { handle: 1 }),
         Request::EndLease { .. } => {
-            let entry =
-                LockEntry { handle: 2, ttl, queue: "lock/1/a/".into(), name: "n".into(), only_if_free: true };
+            let entry = LockEntry {
+                handle: 2,
+                ttl,
+                queue: "lock/1/a/".into(),
+                name: "n".into(),
+                only_if_free: true,
+            };
             ("Lock", Request::Lock(Box::new(entry)))
         }
         Request::Lock(_) => {
             let Answer::Batched(Ok(result)) = answer else { panic!("{answer:?}") };
             (
                 "Unlock",
-                Request::Unlock(2, format!("lock/1/a/{:016x}", result.revision).into(), result.revision),
+                Request::Unlock(
+                    2,
+                    format!("lock/1/a/{:016x}", result.revision).into(),
+                    result.revision,
+                ),
             )
         }
         Request::Unlock(..) => ("Get", Request::Get { key: "k".into(), read }),
-        Request::Get { .. } => ("LookUp", Request::LookUp(alloc::vec!["k".into()], alloc::vec![], read)),
+        Request::Get { .. } => {
+            ("LookUp", Request::LookUp(alloc::vec!["k".into()], alloc::vec![], read))
+        }
         Request::LookUp(..) => ("View", Request::View),
         Request::View => ("ViewWith", Request::ViewWith { read }),
         Request::ViewWith { .. } => ("ViewOf", Request::ViewOf { range, read }),
-        Request::ViewOf { .. } => ("Scan", Request::Scan { scan: Box::new(Scan::from(range)), read }),
+        Request::ViewOf { .. } => {
+            ("Scan", Request::Scan { scan: Box::new(Scan::from(range)), read })
+        }
         Request::Scan { .. } => ("Backup", Request::Backup { read }),
         Request::Backup { .. } => {
             let (Answer::Backup(Ok(stream)), mut reader) = (answer, BackupReader::default()) else {
@@ -83,21 +105,31 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
             }
             (
                 "Restore",
-                Request::Restore { backup: Box::new(reader.finish().expect("it is whole")), above: 0 },
+                Request::Restore {
+                    backup: Box::new(reader.finish().expect("it is whole")),
+                    above: 0,
+                },
             )
         }
-        Request::Restore { backup, .. } => ("InitFrom", Request::InitFrom { backup: backup.clone() }),
+        Request::Restore { backup, .. } => {
+            ("InitFrom", Request::InitFrom { backup: backup.clone() })
+        }
         Request::InitFrom { .. } => ("Init", Request::Init),
         Request::Init => ("Watch", Request::Watch { range, after, with_keys: false }),
         Request::Watch { .. } => ("Journal", Request::Journal(None)),
         Request::Journal(_) => ("Snapshot", Request::Snapshot),
-        Request::Snapshot => ("TransferLeadership", Request::TransferLeadership { to: Some(id("nobody")) }),
-        Request::TransferLeadership { .. } => {
-            ("ChangeMembers", Request::ChangeMembers { change: MemberChange::Remove { node: id("nobody") } })
+        Request::Snapshot => {
+            ("TransferLeadership", Request::TransferLeadership { to: Some(id("nobody")) })
         }
+        Request::TransferLeadership { .. } => (
+            "ChangeMembers",
+            Request::ChangeMembers { change: MemberChange::Remove { node: id("nobody") } },
+        ),
         Request::ChangeMembers { .. } => ("Recover", Request::Recover),
         Request::Recover => ("RenewLinks", Request::RenewLinks),
-        Request::RenewLinks => ("Discovered", Request::Discovered { addresses: Vec::new(), trouble: None }),
+        Request::RenewLinks => {
+            ("Discovered", Request::Discovered { addresses: Vec::new(), trouble: None })
+        }
         Request::Discovered { .. } => ("OwnAddress", Request::OwnAddress(None)),
         Request::OwnAddress(_) => ("SpareLeases", Request::SpareLeases(Vec::new())),
         Request::SpareLeases(_) => ("Leave", Request::Leave),
@@ -106,7 +138,8 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
     })
 }
 
-/// Sends each kind of request, which ends the node. Revisions and sizes differ from call to call, so numbers are left out.
+/// Sends each kind of request, which ends the node. Revisions and sizes differ from call to call,
+/// so numbers are left out.
 fn facts_of_requests(fleet: &mut Fleet, node: usize) -> Facts {
     let after = Position::new(fleet.engine(0).status().cluster_id, fleet.set(node, "w"));
     let (mut facts, mut request) = (Facts::new(), Request::Status);

@@ -75,7 +75,10 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
     for (has_disks, restarts) in [(false, false), (true, false), (true, true)] {
         let mut fleet = Fleet::of(3, has_disks);
         let revision = fleet.set(10, "served");
-        assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Err(_))), "there is a leader");
+        assert!(
+            matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Err(_))),
+            "there is a leader"
+        );
         for node in 0..9 {
             fleet.kill(node);
         }
@@ -213,7 +216,8 @@ fn a_restarted_voter_is_a_member_while_it_lacks_a_majority_but_not_while_it_catc
         fleet.running().filter(|node| fleet.engine(*node).status().standing == standing).collect()
     };
     let (voters, learner) = (with(&fleet, Standing::Member), with(&fleet, Standing::Learner)[0]);
-    let follower = *voters.iter().find(|node| !fleet.engine(**node).is_leader()).expect("three voters");
+    let follower =
+        *voters.iter().find(|node| !fleet.engine(**node).is_leader()).expect("three voters");
     fleet.kill(follower);
     fleet.run(follower);
     fleet.until(|fleet| {
@@ -231,7 +235,10 @@ fn a_restarted_voter_is_a_member_while_it_lacks_a_majority_but_not_while_it_catc
     fleet.until(|fleet| fleet.engine(follower).status().standing == Standing::Member);
     let write = Request::Write(Command::set("k", "v"));
     let answer = fleet.ask(follower, write);
-    assert!(matches!(answer, Answer::Written(Err(Error::Refused(Refusal::NoQuorum { .. })))), "{answer:?}");
+    assert!(
+        matches!(answer, Answer::Written(Err(Error::Refused(Refusal::NoQuorum { .. })))),
+        "{answer:?}"
+    );
     assert!(!fleet.engine(follower).is_ready());
     assert!(matches!(fleet.engine(learner).status().standing, Standing::Waiting(_)));
 }

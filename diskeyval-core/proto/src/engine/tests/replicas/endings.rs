@@ -1,4 +1,5 @@
-//! Temporary voters end, with a long grace, beside a voter or a learner that is silent, or whose disk hangs or is full.
+//! Temporary voters end, with a long grace, beside a voter or a learner that is silent, or whose
+//! disk hangs or is full.
 
 use super::*;
 
@@ -17,8 +18,12 @@ fn with_three_voters(mut fleet: Fleet) -> Fleet {
 
 /// Returns three voters with temporary disks. The third is a follower.
 fn three_voters_with_disks(stop_grace: Option<Duration>) -> Fleet {
-    let fleet =
-        with_three_voters(Fleet { stop_grace, has_disks: true, is_temporary: true, ..Fleet::default() });
+    let fleet = with_three_voters(Fleet {
+        stop_grace,
+        has_disks: true,
+        is_temporary: true,
+        ..Fleet::default()
+    });
     assert!(!fleet.engine(2).is_leader());
     fleet
 }
@@ -38,8 +43,22 @@ fn assert_names_the_third_voter_once(fleet: &Fleet, node: usize) {
         why.contains("waits for a successor: n02 is a voter, but this node is not removed yet")
     };
     let is_logged = |event: &&Event| matches!(event, Event::Obstacle { why } if is_reason(why));
-    assert_eq!(fleet.events[&node].iter().filter(is_logged).count(), 1, "{:?}", fleet.events[&node]);
-    assert!(fleet.engine(node).status().discovery.expect("it discovers").obstacles.iter().any(is_reason));
+    assert_eq!(
+        fleet.events[&node].iter().filter(is_logged).count(),
+        1,
+        "{:?}",
+        fleet.events[&node]
+    );
+    assert!(
+        fleet
+            .engine(node)
+            .status()
+            .discovery
+            .expect("it discovers")
+            .obstacles
+            .iter()
+            .any(is_reason)
+    );
 }
 
 /// Asks some nodes to stop, and lets some seconds pass. Returns which nodes have stopped by then.

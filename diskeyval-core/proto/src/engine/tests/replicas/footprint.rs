@@ -7,7 +7,10 @@ const MIB: usize = 1 << 20;
 
 /// Returns `true` if any node has released entries that no snapshot contains.
 fn has_released_early(fleet: &Fleet) -> bool {
-    fleet.running().map(|node| fleet.engine(node).raft.log()).any(|log| log.stored_bytes() > log.bytes())
+    fleet
+        .running()
+        .map(|node| fleet.engine(node).raft.log())
+        .any(|log| log.stored_bytes() > log.bytes())
 }
 
 /// Writes 900 kB, and returns `true` if any node has released entries early meanwhile.
@@ -29,7 +32,10 @@ fn the_log_stays_for_an_hour_after_the_last_observer() {
     fleet.ask(9, Request::Stop);
     fleet.kill(9);
     fleet.pass(Duration::from_secs(5));
-    assert!(!releases_under_writes(&mut fleet), "the cluster has room, but the observer may return");
+    assert!(
+        !releases_under_writes(&mut fleet),
+        "the cluster has room, but the observer may return"
+    );
 
     fleet.world.now = fleet.world.now + Duration::from_secs(3600);
     fleet.pass(Duration::from_secs(10));
@@ -69,7 +75,9 @@ fn an_observer_that_was_away_gets_the_log() {
     fleet.pass(Duration::from_secs(5));
     fleet.frozen = None;
     let last = fleet.set(0, "back");
-    fleet.until(|fleet| fleet.engine(10).status().last_applied >= fleet.engine(0).status().last_applied);
+    fleet.until(|fleet| {
+        fleet.engine(10).status().last_applied >= fleet.engine(0).status().last_applied
+    });
     let changes = fleet.changes(10);
     assert!(!changes.contains(&0), "a snapshot would leave a gap: {changes:?}");
     assert_eq!((changes.len(), changes.last()), (21, Some(&last)));

@@ -20,7 +20,8 @@ fn backup() -> (Box<Backup>, u64) {
     (0..3).for_each(|_| fleet.start());
     fleet.await_one_cluster();
     fleet.set(0, "saved");
-    let Answer::Backup(Ok(stream)) = fleet.ask(0, Request::Backup { read: Read::Linearizable }) else {
+    let Answer::Backup(Ok(stream)) = fleet.ask(0, Request::Backup { read: Read::Linearizable })
+    else {
         panic!("no backup")
     };
     let mut reader = BackupReader::default();
@@ -65,7 +66,10 @@ fn replicas_wait_and_name_init_and_one_call_at_any_of_them_founds_without_anothe
         assert!(fleet.has_no_cluster());
         for node in 0..4 {
             let standing = fleet.engine(node).status().standing;
-            assert!(matches!(&standing, Standing::Founding(why) if why.contains("ctl init")), "{standing:?}");
+            assert!(
+                matches!(&standing, Standing::Founding(why) if why.contains("ctl init")),
+                "{standing:?}"
+            );
         }
         let began = fleet.world.now;
         let ticket = fleet.world.ask(asked, Request::Init, BUDGET);
@@ -95,7 +99,10 @@ fn init_names_what_it_has_waited_for_and_leaves_no_permission() {
     fleet.start();
     fleet.frozen = Some(2);
     assert_refused(fleet.ask(1, Request::Init), "h2:1 may belong to a cluster");
-    assert_refused(fleet.ask(1, Request::InitFrom { backup: backup().0 }), "h2:1 may belong to a cluster");
+    assert_refused(
+        fleet.ask(1, Request::InitFrom { backup: backup().0 }),
+        "h2:1 may belong to a cluster",
+    );
     fleet.frozen = None;
     fleet.pass(LONG * 4);
     assert!(fleet.has_no_cluster());
@@ -109,7 +116,10 @@ fn a_dropped_init_permits_nothing_any_more() {
     let ticket = fleet.world.ask(2, Request::Init, BUDGET);
     fleet.pass(Duration::from_millis(500));
     fleet.world.nodes[2].inbox.push(Input::Dropped { ticket });
-    assert!(matches!(fleet.answer(ticket), Answer::Initialized(Err(Error::Unknown(Doubt::Deadline { .. })))));
+    assert!(matches!(
+        fleet.answer(ticket),
+        Answer::Initialized(Err(Error::Unknown(Doubt::Deadline { .. })))
+    ));
     fleet.pass(LONG);
     assert!(fleet.has_no_cluster());
 }
@@ -130,8 +140,8 @@ fn a_backup_at_any_replica_gives_its_keys_and_higher_revisions() {
 #[test]
 fn of_calls_at_once_the_backup_at_the_lower_id_wins() {
     let (mut fleet, (backup, _)) = (waiting(4, true), backup());
-    let restores =
-        [3, 2].map(|node| fleet.world.ask(node, Request::InitFrom { backup: backup.clone() }, BUDGET));
+    let restores = [3, 2]
+        .map(|node| fleet.world.ask(node, Request::InitFrom { backup: backup.clone() }, BUDGET));
     let plain = fleet.world.ask(0, Request::Init, BUDGET);
     assert_refused(fleet.answer(restores[0]), "n02 is starting the cluster from a backup");
     assert!(matches!(fleet.answer(restores[1]), Answer::Recovered(Ok(_))));

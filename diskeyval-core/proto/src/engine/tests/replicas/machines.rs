@@ -34,8 +34,9 @@ fn a_lowered_quota_names_its_replica_and_ends_with_it() {
 #[test]
 fn a_watch_gets_a_gap_if_it_is_ahead_of_the_cluster_but_not_if_its_node_lags() {
     let mut fleet = Fleet::with_observers(1);
-    let learner =
-        (0..10).find(|node| fleet.engine(*node).status().standing == Standing::Learner).expect("a learner");
+    let learner = (0..10)
+        .find(|node| fleet.engine(*node).status().standing == Standing::Learner)
+        .expect("a learner");
     let leader = (0..10).find(|node| fleet.engine(*node).is_leader()).expect("a leader");
     let cluster = fleet.engine(leader).status().cluster_id;
     let watch = |revision| Request::Watch {
@@ -46,7 +47,9 @@ fn a_watch_gets_a_gap_if_it_is_ahead_of_the_cluster_but_not_if_its_node_lags() {
     for node in [learner, 10] {
         let last = fleet.set(leader, "a");
         let answer = fleet.ask(node, watch(last + 100));
-        assert!(matches!(answer, Answer::Watched(Ok(Watched::Gap { view })) if view.revision() >= last));
+        assert!(
+            matches!(answer, Answer::Watched(Ok(Watched::Gap { view })) if view.revision() >= last)
+        );
 
         fleet.frozen = Some(node);
         let last = fleet.set(leader, "b");
@@ -65,12 +68,14 @@ fn a_watch_gets_a_gap_if_it_is_ahead_of_the_cluster_but_not_if_its_node_lags() {
 #[test]
 fn a_replica_that_stops_without_a_handover_notifies_each_member_that_links() {
     let mut fleet = Fleet::with_observers(0);
-    let learner =
-        (1..10).find(|node| fleet.engine(*node).status().standing == Standing::Learner).expect("a learner");
+    let learner = (1..10)
+        .find(|node| fleet.engine(*node).status().standing == Standing::Learner)
+        .expect("a learner");
     for is_ending in [false, true] {
         let engine = fleet.world.nodes[learner].engine.as_mut().expect("it runs");
         if is_ending {
-            engine.phase = Phase::Stopping { stop_requests: Vec::new(), give_up_at: engine.now + BUDGET };
+            engine.phase =
+                Phase::Stopping { stop_requests: Vec::new(), give_up_at: engine.now + BUDGET };
         }
         engine.autopilot.send_handover_notice(parts!(engine), &id("n00"));
         // The test asks the member while the link is still open.

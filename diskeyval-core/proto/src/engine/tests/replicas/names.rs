@@ -38,13 +38,15 @@ fn blank_replicas_found_nothing_beside_an_unlisted_observer_and_recover_keeps_it
     }
 }
 
-/// The probe ends after its first frame, as that of a very old node does, or one whose connection breaks. So it reports no addresses.
+/// The probe ends after its first frame, as that of a very old node does, or one whose connection
+/// breaks. So it reports no addresses.
 #[test]
 fn a_probe_of_a_blank_replica_with_a_lower_id_prevents_the_bootstrap() {
     for (rival, is_bootstrapped) in [("a", false), ("z", true)] {
         let mut fleet = Fleet::default();
         (0..3).for_each(|_| fleet.start());
-        let said = Probe { boot: 1, state: ReplicaState::Blank, ..fleet.engine(0).transport.own_probe() };
+        let said =
+            Probe { boot: 1, state: ReplicaState::Blank, ..fleet.engine(0).transport.own_probe() };
         for conn in (1000..1040).map(ConnId) {
             let mut bytes = bytes::BytesMut::new();
             write_probe(&mut bytes, said.clone());

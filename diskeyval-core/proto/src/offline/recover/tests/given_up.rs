@@ -1,4 +1,5 @@
-//! Logs of which a part was truncated or replaced by a leader's snapshot before they were corrupted.
+//! Logs of which a part was truncated or replaced by a leader's snapshot before they were
+//! corrupted.
 
 use super::*;
 
@@ -10,8 +11,8 @@ fn one_segment() -> (Folder, Storage) {
     (folder, store)
 }
 
-/// The log was replaced by a leader's snapshot, or its end was truncated after a conflict. The corruption is
-/// in the part before that.
+/// The log was replaced by a leader's snapshot, or its end was truncated after a conflict. The
+/// corruption is in the part before that.
 #[test]
 fn corruption_in_a_replaced_part_of_the_log_loses_nothing() {
     let (mut folder, mut store) = one_segment();
@@ -43,8 +44,9 @@ fn corruption_in_a_replaced_part_of_the_log_loses_nothing() {
     assert_eq!((report.kept, report.seen), (Index(9), Index(9)));
 }
 
-/// A crash came after a leader's snapshot was durable, but before the log was marked as replaced, and the log
-/// is corrupted up to the end of the snapshot. The rest of the log may have followed another entry.
+/// A crash came after a leader's snapshot was durable, but before the log was marked as replaced,
+/// and the log is corrupted up to the end of the snapshot. The rest of the log may have followed
+/// another entry.
 #[test]
 fn entries_that_may_belong_to_another_log_are_not_recovered() {
     for (term, kept) in [(2, 10), (3, 9)] {

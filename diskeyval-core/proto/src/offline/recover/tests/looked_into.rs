@@ -11,9 +11,13 @@ fn described(folder: &Folder) -> crate::offline::Description {
 #[test]
 fn an_examination_finds_the_same_damage_as_a_node() {
     assert_eq!(described(&directory(None)).fault, None);
-    let at = |index| Record::Entry { index: Index(index), bytes: Entry::new(Term(1), Payload::Noop).bytes };
+    let at = |index| Record::Entry {
+        index: Index(index),
+        bytes: Entry::new(Term(1), Payload::Noop).bytes,
+    };
     let no_entry = Record::Entry { index: Index(LAST + 1), bytes: Bytes::from_static(b"none") };
-    let another = Entry::new(Term(1), Payload::Genesis(Genesis { cluster: ClusterId(8), ..genesis() })).bytes;
+    let another =
+        Entry::new(Term(1), Payload::Genesis(Genesis { cluster: ClusterId(8), ..genesis() })).bytes;
     for wrong in [
         at(LAST + 2),
         Record::Truncate { behind: Index(LAST + 1) },
@@ -31,7 +35,8 @@ fn an_examination_finds_the_same_damage_as_a_node() {
     }
 }
 
-/// If a directory was recovered in part, the snapshot from which the node will start is examined, too.
+/// If a directory was recovered in part, the snapshot from which the node will start is examined,
+/// too.
 #[test]
 fn the_recovered_snapshot_is_examined_before_the_next_start() {
     let is_void = |folder: &Folder| {
@@ -46,7 +51,11 @@ fn the_recovered_snapshot_is_examined_before_the_next_start() {
     let mut folder = (0..100).find_map(half).expect("one that is half done");
     let description = described(&folder);
     assert_eq!(description.fault, None);
-    assert!(description.lines.iter().any(|(_, line)| line.contains("18 keys")), "{:?}", description.lines);
+    assert!(
+        description.lines.iter().any(|(_, line)| line.contains("18 keys")),
+        "{:?}",
+        description.lines
+    );
     let is_snapshot = |file: &&FileName| matches!(file, FileName::Snapshot(_));
     let snapshot = *folder.files.keys().find(is_snapshot).expect("a snapshot");
     folder.files.get_mut(&snapshot).expect("just seen")[300] ^= 1;

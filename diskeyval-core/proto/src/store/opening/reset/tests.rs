@@ -27,8 +27,8 @@ fn damaged() -> Folder {
     folder
 }
 
-/// Carries out at most this many operations. Returns the result, the completed reset, and the number of
-/// operations.
+/// Carries out at most this many operations. Returns the result, the completed reset, and the
+/// number of operations.
 fn go_on(
     mut opening: Opening,
     folder: &mut Folder,
@@ -56,7 +56,9 @@ fn go_on(
     }
 }
 
-fn start(folder: &mut Folder) -> (Option<Result<Recalled, StorageFault>>, Option<CompletedReset>, usize) {
+fn start(
+    folder: &mut Folder,
+) -> (Option<Result<Recalled, StorageFault>>, Option<CompletedReset>, usize) {
     go_on(Opening::new(origin(Incarnation(77))), folder, usize::MAX)
 }
 
@@ -68,14 +70,24 @@ fn a_reset_quarantines_everything_and_starts_empty() {
     let (recalled, begun, _) = go_on(Opening::reset(origin(NEXT), 40), &mut folder, usize::MAX);
     let recalled = recalled.and_then(Result::ok).expect("a first start");
     assert_eq!((recalled.incarnation, recalled.is_new, recalled.is_reset), (NEXT, true, true));
-    assert_eq!((recalled.term, recalled.vote, recalled.entries.len()), (crate::types::Term(0), None, 0));
-    let moved: Vec<_> = before.into_iter().filter(|(file, _)| *file != FileName::Superblock).collect();
-    assert_eq!(begun, Some(CompletedReset { set_aside: moved.len(), under: UNDER, goes_on: false }));
+    assert_eq!(
+        (recalled.term, recalled.vote, recalled.entries.len()),
+        (crate::types::Term(0), None, 0)
+    );
+    let moved: Vec<_> =
+        before.into_iter().filter(|(file, _)| *file != FileName::Superblock).collect();
+    assert_eq!(
+        begun,
+        Some(CompletedReset { set_aside: moved.len(), under: UNDER, goes_on: false })
+    );
     assert_eq!(folder.aside, moved, "as they were");
     // The storage remembers that the node must not bootstrap a cluster.
     let (recalled, begun, _) = start(&mut folder);
     let recalled = recalled.and_then(Result::ok).expect("what it has kept");
-    assert_eq!((recalled.incarnation, recalled.is_new, recalled.is_reset, begun), (NEXT, false, true, None));
+    assert_eq!(
+        (recalled.incarnation, recalled.is_new, recalled.is_reset, begun),
+        (NEXT, false, true, None)
+    );
 }
 
 /// The result is the same for every kind of damage to the superblock, and for a damaged log.
@@ -91,7 +103,10 @@ fn a_reset_succeeds_with_any_damage_to_the_superblock() {
             3 => slots.truncate(100),
             _ => _ = folder.files.remove(&FileName::Superblock),
         }
-        assert!(matches!(start(&mut folder.clone()).0, Some(Err(StorageFault::Damaged(_)))), "harm {harm}");
+        assert!(
+            matches!(start(&mut folder.clone()).0, Some(Err(StorageFault::Damaged(_)))),
+            "harm {harm}"
+        );
         let (recalled, _, _) = go_on(Opening::reset(origin(NEXT), 0), &mut folder, usize::MAX);
         assert_eq!(
             recalled.and_then(Result::ok).map(|recalled| recalled.incarnation),
@@ -108,8 +123,8 @@ fn a_reset_succeeds_with_any_damage_to_the_superblock() {
     }
 }
 
-/// A crash after each operation, and another after each operation of the next start. There is either the
-/// former incarnation with its damage or the next one, and no file is lost.
+/// A crash after each operation, and another after each operation of the next start. There is
+/// either the former incarnation with its damage or the next one, and no file is lost.
 #[test]
 fn a_crash_at_any_operation_leaves_the_former_incarnation_or_the_next() {
     let whole = damaged();
@@ -123,7 +138,8 @@ fn a_crash_at_any_operation_leaves_the_former_incarnation_or_the_next() {
         go_on(Opening::reset(origin(NEXT), 0), &mut folder, most);
         for again in 0..30 {
             let mut folder = folder.clone();
-            let (come_to, told, _) = go_on(Opening::new(origin(Incarnation(77))), &mut folder, again);
+            let (come_to, told, _) =
+                go_on(Opening::new(origin(Incarnation(77))), &mut folder, again);
             let is_over = come_to.is_some();
             let come_to = match come_to {
                 Some(come_to) => come_to,
@@ -137,7 +153,8 @@ fn a_crash_at_any_operation_leaves_the_former_incarnation_or_the_next() {
                         "{most}, then {again}"
                     );
                     assert!(recalled.entries.is_empty());
-                    let mut aside: Vec<FileName> = folder.aside.iter().map(|(file, _)| *file).collect();
+                    let mut aside: Vec<FileName> =
+                        folder.aside.iter().map(|(file, _)| *file).collect();
                     aside.sort();
                     assert_eq!(aside, all, "{most}, then {again}: each once");
                     next += 1;
@@ -145,7 +162,10 @@ fn a_crash_at_any_operation_leaves_the_former_incarnation_or_the_next() {
                     assert!(told.is_none_or(|begun| begun.under == UNDER), "the same number");
                 }
                 Err(StorageFault::Damaged(_)) => {
-                    assert_eq!(folder.files, whole.files, "{most}, then {again}: nothing has happened yet");
+                    assert_eq!(
+                        folder.files, whole.files,
+                        "{most}, then {again}: nothing has happened yet"
+                    );
                     former += 1;
                 }
                 Err(other) => panic!("{most}, then {again}: {other:?}"),
@@ -158,13 +178,14 @@ fn a_crash_at_any_operation_leaves_the_former_incarnation_or_the_next() {
     assert!(former > 0 && next > 0 && resumed > 0, "{former}, {next}, {resumed}");
 }
 
-/// Otherwise a node would treat the void superblock as missing, and start as a new node that may bootstrap a
-/// cluster.
+/// Otherwise a node would treat the void superblock as missing, and start as a new node that may
+/// bootstrap a cluster.
 #[test]
 fn a_short_read_of_the_superblock_is_neither_damage_nor_a_first_start() {
-    for whole in
-        [damaged(), Folder { aside: Vec::new(), files: damaged().files.into_iter().take(1).collect() }]
-    {
+    for whole in [
+        damaged(),
+        Folder { aside: Vec::new(), files: damaged().files.into_iter().take(1).collect() },
+    ] {
         let mut opening = Opening::new(origin(Incarnation(77)));
         let mut fault = None;
         for _ in 0..2 {
@@ -193,7 +214,8 @@ fn a_single_void_slot_starts_a_reset() {
         [0, 4096].iter().map(|at| first[*at..at + 4096] != before[*at..at + 4096]).collect();
     assert_eq!(changed.iter().filter(|changed| **changed).count(), 1, "one slot at a time");
     let told = |folder: &Folder| {
-        let given: Vec<_> = folder.files.iter().map(|(file, bytes)| (*file, bytes.clone().into())).collect();
+        let given: Vec<_> =
+            folder.files.iter().map(|(file, bytes)| (*file, bytes.clone().into())).collect();
         let description = crate::offline::describe(&given);
         (description.fault, format!("{:?}", description.lines))
     };

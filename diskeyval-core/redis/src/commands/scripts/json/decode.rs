@@ -1,5 +1,5 @@
-//! `cjson.decode`. Unlike a parser of standard JSON, it takes strings of any bytes, and reads numbers as
-//! `tonumber` does.
+//! `cjson.decode`. Unlike a parser of standard JSON, it takes strings of any bytes, and reads
+//! numbers as `tonumber` does.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -32,7 +32,10 @@ struct Reader<'r, 'l> {
 
 impl<'r> Reader<'r, '_> {
     fn expected(&self, what: &str) -> Error {
-        Error::runtime(format!("Expected {what} but found invalid token at character {}", self.at + 1))
+        Error::runtime(format!(
+            "Expected {what} but found invalid token at character {}",
+            self.at + 1
+        ))
     }
 
     fn take_while(&mut self, is_taken: impl Fn(&u8) -> bool) -> &'r [u8] {
@@ -83,9 +86,11 @@ impl<'r> Reader<'r, '_> {
             [] | [b'.', ..] => None,
             word => match core::str::from_utf8(word).ok().and_then(|word| word.parse().ok()) {
                 Some(decimal) => Some(Value::Number(decimal)),
-                None => {
-                    self.meter.lua.coerce_number(Value::String(self.meter.string(word)?))?.map(Value::Number)
-                }
+                None => self
+                    .meter
+                    .lua
+                    .coerce_number(Value::String(self.meter.string(word)?))?
+                    .map(Value::Number),
             },
         };
         value.ok_or_else(|| {
@@ -108,7 +113,8 @@ impl<'r> Reader<'r, '_> {
         }
         loop {
             if count >= PORTION && count.is_power_of_two() {
-                // Lua doubles a full table. The former fields of an object stay until they are moved.
+                // Lua doubles a full table. The former fields of an object stay until they are
+                // moved.
                 self.meter.check_room(count * if end == b']' { ITEM } else { 2 * FIELD })?;
             }
             count += 1;
@@ -147,7 +153,8 @@ impl<'r> Reader<'r, '_> {
             if has_ended {
                 return self.meter.string(&string).map(Value::String);
             }
-            let escaped = self.escape().ok_or_else(|| self.expected("an escape or the end of the string"))?;
+            let escaped =
+                self.escape().ok_or_else(|| self.expected("an escape or the end of the string"))?;
             string.extend_from_slice(escaped.encode_utf8(&mut [0; 4]).as_bytes());
         }
     }

@@ -3,17 +3,21 @@
 use diskeyval_core::Address;
 
 use super::super::fixture::{
-    Fixture, NAMES, at, end_all, everywhere, free, id, knowing, known, member, port_of, until, value,
+    Fixture, NAMES, at, end_all, everywhere, free, id, knowing, known, member, port_of, until,
+    value,
 };
 use super::super::{LONG_TIMEOUT, Node};
 
 /// The configured port is 0, so the real one differs.
 pub(super) async fn a_node_announces_where_it_listens(fixture: &Fixture<'_>) {
     let nodes = fixture.found(&["n1"], |name| fixture.config(name)).await;
-    let own = async |node: &Node| known(node, node.id().as_str()).await.map(|member| member.address);
-    let announced =
-        async |name: &str| known(&nodes[0], name).await.map(|member| member.address).unwrap_or_default();
-    until("it is kept", async || own(&nodes[0]).await == Some(nodes[0].local_addr().to_string())).await;
+    let own =
+        async |node: &Node| known(node, node.id().as_str()).await.map(|member| member.address);
+    let announced = async |name: &str| {
+        known(&nodes[0], name).await.map(|member| member.address).unwrap_or_default()
+    };
+    until("it is kept", async || own(&nodes[0]).await == Some(nodes[0].local_addr().to_string()))
+        .await;
 
     // A node that listens on all interfaces does not know the address at which others reach it.
     let n2 = fixture.start_on(everywhere(), fixture.joiner("n2", &nodes[0]));
@@ -46,7 +50,8 @@ pub(super) async fn its_own_word_goes_first(fixture: &Fixture<'_>) {
     n3.wait_ready(LONG_TIMEOUT).await.expect("admitted");
     for node in [&nodes[0], &nodes[1], &n3] {
         let own = async || known(&n3, node.id().as_str()).await.map(|member| member.address);
-        until("its own word is kept", async || own().await == Some(node.local_addr().to_string())).await;
+        until("its own word is kept", async || own().await == Some(node.local_addr().to_string()))
+            .await;
     }
     end_all(&[n3, nodes[0].clone(), nodes[1].clone()]).await;
 }
@@ -75,12 +80,15 @@ pub(super) async fn back_elsewhere(fixture: &Fixture<'_>) {
         })
         .await;
     }
-    until("n4 is linked with it there", async || known(&n4, "n3").await.is_some_and(|n3| n3.linked)).await;
+    until("n4 is linked with it there", async || {
+        known(&n4, "n3").await.is_some_and(|n3| n3.linked)
+    })
+    .await;
     end_all(&[n3, n4, nodes[0].clone(), nodes[1].clone()]).await;
 }
 
-/// The members keep their names and their disks. At the start, all of them get the current addresses of the
-/// others.
+/// The members keep their names and their disks. At the start, all of them get the current
+/// addresses of the others.
 pub(super) async fn moved_as_a_whole(fixture: &Fixture<'_>) {
     let first = fixture.found(&NAMES, |name| fixture.durable(name)).await;
     first[0].set("k", "v").await.expect("committed");
@@ -89,7 +97,10 @@ pub(super) async fn moved_as_a_whole(fixture: &Fixture<'_>) {
     for node in &second {
         assert_eq!(value(node, "k").await.as_deref(), Some("v"));
         let own = async || known(node, node.id().as_str()).await.map(|member| member.address);
-        until("its new address is kept", async || own().await == Some(node.local_addr().to_string())).await;
+        until("its new address is kept", async || {
+            own().await == Some(node.local_addr().to_string())
+        })
+        .await;
     }
     let last = second[0].set("k", "w").await.expect("committed").revision;
     for node in &second {

@@ -8,7 +8,9 @@ use bytes::Bytes;
 use diskeyval_core::host::Swap;
 use diskeyval_core::{Command, Expect, KeyRange, MemberChange, Op, Outcome, Read, Refusal};
 
-use super::super::fixture::{Fixture, NAMES, end_all, id, knowing, leader, refused, set, until, value};
+use super::super::fixture::{
+    Fixture, NAMES, end_all, id, knowing, leader, refused, set, until, value,
+};
 use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels};
 
 pub(super) async fn every_kind_of_write(fixture: &Fixture<'_>) {
@@ -29,7 +31,8 @@ pub(super) async fn every_kind_of_write(fixture: &Fixture<'_>) {
             panic!("it was absent")
         };
         grows(revision);
-        let Swap::Mismatch { revision: found_at, actual } = swap(other, Expect::Absent, "2").await else {
+        let Swap::Mismatch { revision: found_at, actual } = swap(other, Expect::Absent, "2").await
+        else {
             panic!("it is there")
         };
         assert_eq!(actual, Some(revision));
@@ -53,7 +56,10 @@ pub(super) async fn every_kind_of_write(fixture: &Fixture<'_>) {
         let gone = node.delete(key.clone()).await.expect("decided");
         assert!(gone.found && gone.revision > set);
         assert!(!other.delete(key.clone()).await.expect("decided").found);
-        assert!(matches!(swap(node, Expect::Revision(set), "6").await, Swap::Mismatch { actual: None, .. }));
+        assert!(matches!(
+            swap(node, Expect::Revision(set), "6").await,
+            Swap::Mismatch { actual: None, .. }
+        ));
     }
     // `submit` returns the same outcome.
     let outcome = async |command| nodes[0].submit(command).await.expect("decided");
@@ -62,7 +68,8 @@ pub(super) async fn every_kind_of_write(fixture: &Fixture<'_>) {
         outcome(Command::Delete { key: "k".into() }).await,
         Outcome::Deleted { found: true, .. }
     ));
-    let absent = Command::CompareAndSet { key: "k".into(), expect: Expect::Revision(1), value: "v".into() };
+    let absent =
+        Command::CompareAndSet { key: "k".into(), expect: Expect::Revision(1), value: "v".into() };
     assert!(matches!(outcome(absent).await, Outcome::Mismatch { actual: 0, .. }));
     end_all(&nodes).await;
 }
@@ -112,19 +119,41 @@ pub(super) async fn typed_values(fixture: &Fixture<'_>) {
     assert_eq!(node.parcels().get("k").await, Ok(None));
     node.parcels().set("k", &seven).await.expect("committed");
     assert_eq!(node.parcels().get("k").await, Ok(Some(seven.clone())));
-    assert!(node.parcels().compare_and_set("k", Some(&seven), &eight).await.expect("decided").swapped());
-    assert!(!node.parcels().compare_and_set("k", Some(&seven), &eight).await.expect("decided").swapped());
+    assert!(
+        node.parcels().compare_and_set("k", Some(&seven), &eight).await.expect("decided").swapped()
+    );
+    assert!(
+        !node
+            .parcels()
+            .compare_and_set("k", Some(&seven), &eight)
+            .await
+            .expect("decided")
+            .swapped()
+    );
     assert!(!node.parcels().compare_and_set("k", None, &seven).await.expect("decided").swapped());
     assert_eq!(node.parcels().get_with("k", Read::Local).await, Ok(Some(eight.clone())));
-    let found =
-        node.parcels().get_versioned("k", Read::Linearizable).await.expect("read").expect("it is there");
+    let found = node
+        .parcels()
+        .get_versioned("k", Read::Linearizable)
+        .await
+        .expect("read")
+        .expect("it is there");
     assert_eq!(found.value, eight);
     let is_found = Expect::Revision(found.revision);
     assert!(
-        node.parcels().compare_and_set_with("k", is_found.clone(), &eight).await.expect("decided").swapped()
+        node.parcels()
+            .compare_and_set_with("k", is_found.clone(), &eight)
+            .await
+            .expect("decided")
+            .swapped()
     );
     assert!(
-        !node.parcels().compare_and_set_with("k", is_found, &seven).await.expect("decided").swapped(),
+        !node
+            .parcels()
+            .compare_and_set_with("k", is_found, &seven)
+            .await
+            .expect("decided")
+            .swapped(),
         "it was changed"
     );
     assert!(node.parcels().delete("k").await.expect("committed").found);
@@ -151,7 +180,10 @@ pub(super) async fn typed_values(fixture: &Fixture<'_>) {
             "{why}"
         );
         assert!(
-            matches!(refused(node.parcels().get_with("k", Read::Local).await), Refusal::Codec { .. }),
+            matches!(
+                refused(node.parcels().get_with("k", Read::Local).await),
+                Refusal::Codec { .. }
+            ),
             "{other:?}"
         );
     }
@@ -174,7 +206,8 @@ pub(super) async fn an_answer_on_its_way(fixture: &Fixture<'_>) {
     let back = fixture.start(listed.listen("127.0.0.1", address.port()));
     let mut write = Some(write);
     until("it is decided", async || {
-        let outcome = write.as_mut().expect("not yet taken").wait_timeout(Duration::from_millis(20)).await;
+        let outcome =
+            write.as_mut().expect("not yet taken").wait_timeout(Duration::from_millis(20)).await;
         outcome.is_some_and(|outcome| {
             outcome.expect("committed");
             true
@@ -188,12 +221,18 @@ pub(super) async fn an_answer_on_its_way(fixture: &Fixture<'_>) {
         "it is given out once"
     );
     read.await.expect("read");
-    until("what was dropped is withdrawn by nobody", async || value(one, "dropped").await.is_some()).await;
+    until("what was dropped is withdrawn by nobody", async || {
+        value(one, "dropped").await.is_some()
+    })
+    .await;
 
     let mut write = back.submit(set("k", "w"));
     assert!(write.wait_timeout(Duration::MAX).await.expect("a span without an end").is_ok());
     let mut write = back.submit(set("k", "x"));
-    until("it can be looked after", async || write.try_take().is_some_and(|outcome| outcome.is_ok())).await;
+    until("it can be looked after", async || {
+        write.try_take().is_some_and(|outcome| outcome.is_ok())
+    })
+    .await;
     let mut change = back.submit_change(MemberChange::Remove { node: id("n9") });
     assert!(
         change.wait_timeout(LONG_TIMEOUT).await.expect("it comes").is_ok(),

@@ -24,7 +24,8 @@ pub(super) async fn all_or_nothing(fixture: &Fixture<'_>) {
         [OpResult::Matched, OpResult::Value(0), OpResult::Set, OpResult::Deleted { found: false }]
     );
     for key in ["stock", "order/1"] {
-        let found = nodes[2].get_with(key, Read::Linearizable).await.expect("read").expect("it is there");
+        let found =
+            nodes[2].get_with(key, Read::Linearizable).await.expect("read").expect("it is there");
         assert_eq!(found.revision, done.revision, "{key}");
     }
     let sold_out = nodes[2].submit_batch(order("2")).await.expect("decided");
@@ -102,7 +103,9 @@ pub(super) async fn values_that_depend_on_the_present_one(fixture: &Fixture<'_>)
 
     let mismatch = node.compare_and_delete("log", Expect::Absent).await.expect("decided");
     assert!(matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(changed)));
-    assert!(node.compare_and_delete("log", Expect::Revision(changed)).await.expect("decided").swapped());
+    assert!(
+        node.compare_and_delete("log", Expect::Revision(changed)).await.expect("decided").swapped()
+    );
     assert_eq!(value(&node, "log").await, None);
 
     let more = |old: Option<Parcel>| {
@@ -114,8 +117,12 @@ pub(super) async fn values_that_depend_on_the_present_one(fixture: &Fixture<'_>)
     }
     let parcel = |number| Parcel { number, ..Parcel::default() };
     assert_eq!(node.parcels().get("parcel").await, Ok(Some(parcel(3))));
-    assert!(!node.parcels().compare_and_delete("parcel", &parcel(2)).await.expect("decided").swapped());
-    assert!(node.parcels().compare_and_delete("parcel", &parcel(3)).await.expect("decided").swapped());
+    assert!(
+        !node.parcels().compare_and_delete("parcel", &parcel(2)).await.expect("decided").swapped()
+    );
+    assert!(
+        node.parcels().compare_and_delete("parcel", &parcel(3)).await.expect("decided").swapped()
+    );
     assert_eq!(node.parcels().get("parcel").await, Ok(None));
     let set = |number| node.parcels().set_op("parcel", &parcel(number)).expect("it can be written");
     let is_one = node.parcels().expect_value(&parcel(1)).expect("it can be written");
@@ -132,17 +139,23 @@ pub(super) async fn values_that_depend_on_the_present_one(fixture: &Fixture<'_>)
 pub(super) async fn deleted_if_as_expected(client: &Client) {
     client.typed_json().set("number", &-7).await.expect("committed");
     assert_eq!(client.counter("number").await, Ok(-7));
-    assert!(client.compare_and_delete("number", Expect::value("-7")).await.expect("decided").swapped());
+    assert!(
+        client.compare_and_delete("number", Expect::value("-7")).await.expect("decided").swapped()
+    );
     let revision = client.set("expected", "2").await.expect("written").revision;
-    let mismatch = client.compare_and_delete("expected", Expect::value("1")).await.expect("decided");
+    let mismatch =
+        client.compare_and_delete("expected", Expect::value("1")).await.expect("decided");
     assert!(matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(revision)));
-    assert!(client.compare_and_delete("expected", Expect::value("2")).await.expect("decided").swapped());
+    assert!(
+        client.compare_and_delete("expected", Expect::value("2")).await.expect("decided").swapped()
+    );
     assert_eq!(client.get("expected").await, Ok(None));
 }
 
 pub(super) async fn batches_that_are_refused(fixture: &Fixture<'_>) {
-    let node =
-        fixture.alone_with(|config| (config.limits.max_key, config.limits.max_value) = (100, 1000)).await;
+    let node = fixture
+        .alone_with(|config| (config.limits.max_key, config.limits.max_value) = (100, 1000))
+        .await;
     let bad = async |batch: Vec<Op>| match refused(node.batch(batch).await) {
         Refusal::BadBatch { why } => why,
         other => panic!("{other}"),
@@ -151,8 +164,14 @@ pub(super) async fn batches_that_are_refused(fixture: &Fixture<'_>) {
     assert!(bad(vec![Op::delete("k"); 1025]).await.contains("1024"));
     let over_key = Refusal::TooLarge { what: "key", size: 101, limit: 100 };
     let over_value = Refusal::TooLarge { what: "value", size: 1001, limit: 1000 };
-    assert_eq!(refused(node.batch([Op::set("k", "v"), Op::delete("k".repeat(101))]).await), over_key);
-    assert_eq!(refused(node.batch([Op::set("k", "v"), Op::set("l", "v".repeat(1001))]).await), over_value);
+    assert_eq!(
+        refused(node.batch([Op::set("k", "v"), Op::delete("k".repeat(101))]).await),
+        over_key
+    );
+    assert_eq!(
+        refused(node.batch([Op::set("k", "v"), Op::set("l", "v".repeat(1001))]).await),
+        over_value
+    );
     assert_eq!(value(&node, "k").await, None);
     node.end().await;
 }

@@ -11,8 +11,9 @@ use super::super::fixture::{
 use super::super::{LONG_TIMEOUT, Parcels};
 
 pub(super) async fn too_large(fixture: &Fixture<'_>) {
-    let node =
-        fixture.alone_with(|config| (config.limits.max_key, config.limits.max_value) = (100, 1000)).await;
+    let node = fixture
+        .alone_with(|config| (config.limits.max_key, config.limits.max_value) = (100, 1000))
+        .await;
     let (key, value) = ("k".repeat(100), "v".repeat(1000));
     node.set(key.clone(), value.clone()).await.expect("both fit");
     let found = node.get(key.clone()).await.expect("read").expect("there");
@@ -22,11 +23,20 @@ pub(super) async fn too_large(fixture: &Fixture<'_>) {
     let over_value = Refusal::TooLarge { what: "value", size: 1001, limit: 1000 };
     assert_eq!(refused(node.set(long_key.clone(), "v").await), over_key);
     assert_eq!(refused(node.delete(long_key.clone()).await), over_key);
-    assert_eq!(refused(node.compare_and_set(long_key.clone(), Expect::Absent, "v").await), over_key);
+    assert_eq!(
+        refused(node.compare_and_set(long_key.clone(), Expect::Absent, "v").await),
+        over_key
+    );
     assert_eq!(refused(node.submit(Command::Delete { key: long_key.into() }).await), over_key);
     assert_eq!(refused(node.set("k", long_value.clone()).await), over_value);
-    assert_eq!(refused(node.compare_and_set("k", Expect::Absent, long_value.clone()).await), over_value);
-    assert_eq!(refused(node.compare_and_set("k", Expect::Value(long_value.into()), "v").await), over_value);
+    assert_eq!(
+        refused(node.compare_and_set("k", Expect::Absent, long_value.clone()).await),
+        over_value
+    );
+    assert_eq!(
+        refused(node.compare_and_set("k", Expect::Value(long_value.into()), "v").await),
+        over_value
+    );
     let error = Error::Refused(over_value);
     assert!(!error.is_retryable() && error.to_string().contains("1001"), "{error}");
     assert_eq!(node.view().await.expect("it runs").len(), 1);
@@ -98,8 +108,8 @@ pub(super) async fn a_full_log(fixture: &Fixture<'_>) {
 
 const BUDGET: Duration = Duration::from_millis(150);
 
-/// Checks that a call waits for its whole budget. That begins at the first poll, and not when the future is
-/// made.
+/// Checks that a call waits for its whole budget. That begins at the first poll, and not when the
+/// future is made.
 async fn waits<T: Debug>(what: &str, call: impl Future<Output = Result<T, Error>>) {
     let before = Instant::now();
     let why = refused(call.await);
@@ -127,7 +137,10 @@ pub(super) async fn a_call_uses_its_budget(fixture: &Fixture<'_>) {
     waits("wait_leader", node.wait_leader(BUDGET)).await;
     waits("reconfigure", node.reconfigure(["n1".parse().expect("a name")])).await;
     waits("remove", node.remove(&id("n2"))).await;
-    waits("submit_change", async { node.submit_change(MemberChange::Remove { node: id("n2") }).await }).await;
+    waits("submit_change", async {
+        node.submit_change(MemberChange::Remove { node: id("n2") }).await
+    })
+    .await;
     // A timeout of zero is valid, too.
     assert!(matches!(
         refused(node.with_timeout(Duration::ZERO).set("k", "w").await),
@@ -146,7 +159,8 @@ pub(super) async fn a_call_uses_its_budget(fixture: &Fixture<'_>) {
 
 pub(super) async fn what_is_not_known(fixture: &Fixture<'_>) {
     let patient = |config: &mut Config| config.election_timeout = Duration::from_secs(1);
-    // A leader notices within an election timeout that the others are gone, and the machine may be slow.
+    // A leader notices within an election timeout that the others are gone, and the machine may be
+    // slow.
     until("a leader takes writes that it cannot decide", async || {
         let (leader, others) = split(fixture.found_with(&NAMES, patient).await).await;
         leader.set("k", "v").await.expect("committed");

@@ -10,7 +10,8 @@ use diskeyval_core::{ConfigError, Event, Refusal, Tls};
 
 use super::super::Node;
 use super::super::fixture::{
-    self, Fixture, NAMES, end_all, free, id, known, peer, port_of, refused, renew, until, wait_for_event,
+    self, Fixture, NAMES, end_all, free, id, known, peer, port_of, refused, renew, until,
+    wait_for_event,
 };
 
 pub(super) async fn certificates(fixture: &Fixture<'_>) {
@@ -29,8 +30,8 @@ pub(super) async fn certificates(fixture: &Fixture<'_>) {
         .zip(listeners)
         .map(|(name, listener)| {
             let others = NAMES.iter().zip(ports).filter(|(other, _)| *other != name);
-            let mut config =
-                others.fold(fixture.config(name), |config, (other, port)| peer(config, other, port));
+            let mut config = others
+                .fold(fixture.config(name), |config, (other, port)| peer(config, other, port));
             config.founding_grace = Duration::from_millis(100);
             if *name == "n3" {
                 config.tls = foreign.get(&id(name)).cloned();
@@ -38,8 +39,9 @@ pub(super) async fn certificates(fixture: &Fixture<'_>) {
             fixture.start_on(listener, config)
         })
         .collect();
-    let trouble =
-        async |of: &Node, with| known(of, with).await.and_then(|peer| peer.trouble).unwrap_or_default();
+    let trouble = async |of: &Node, with| {
+        known(of, with).await.and_then(|peer| peer.trouble).unwrap_or_default()
+    };
     for node in &nodes[..2] {
         node.set("k", "v").await.expect("two are a majority");
         until("it says what is wrong with the third", async || {
@@ -49,8 +51,10 @@ pub(super) async fn certificates(fixture: &Fixture<'_>) {
         assert!(known(node, "n3").await.is_some_and(|n3| !n3.linked));
     }
     // Seen in its state: an event may have been reported before anyone reads events.
-    until("the third says what is wrong", async || trouble(&nodes[2], "n1").await.contains("certificate"))
-        .await;
+    until("the third says what is wrong", async || {
+        trouble(&nodes[2], "n1").await.contains("certificate")
+    })
+    .await;
     let why = refused(nodes[2].wait_ready(Duration::from_millis(300)).await);
     assert!(matches!(why, Refusal::NotAdmitted { .. }), "{why:?}");
     let why = refused(nodes[2].wait_leader(Duration::ZERO).await);
@@ -66,9 +70,15 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
     let own = |name: &str| fixture.config(name).tls.expect("it has some");
     let bad = async |tls: Tls| renew(&nodes[0], tls).await.expect_err("it must not be taken");
     let error = bad(own("n2")).await;
-    assert!(matches!(&error, RenewalError::Bad(why) if why.to_string().contains("n2")), "{error:?}");
+    assert!(
+        matches!(&error, RenewalError::Bad(why) if why.to_string().contains("n2")),
+        "{error:?}"
+    );
     let error = bad(Tls { key: own("n2").key, ..own("n1") }).await;
-    assert!(matches!(&error, RenewalError::Bad(ConfigError::BadTls { part: "key", .. })), "{error:?}");
+    assert!(
+        matches!(&error, RenewalError::Bad(ConfigError::BadTls { part: "key", .. })),
+        "{error:?}"
+    );
     wait_for_event(&mut events, "that they were refused", |event| {
         matches!(event, Event::CertsRefused { .. })
     })
@@ -76,7 +86,8 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
     assert!(matches!(nodes[0].reload().await, Err(RenewalError::NoFiles)));
     nodes[0].set("k", "before").await.expect("what was in force stays in force");
 
-    // From now on, all nodes also trust another authority; then this node gets a certificate from that one.
+    // From now on, all nodes also trust another authority; then this node gets a certificate from
+    // that one.
     let foreign = fixture::certificates();
     let theirs = |name: &str| foreign[&id(name)].clone();
     for node in &nodes {
@@ -86,7 +97,8 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
     }
     let ca = [&own("n1").ca[..], &theirs("n1").ca].concat();
     renew(&nodes[0], Tls { ca, ..theirs("n1") }).await.expect("it is for this node");
-    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed).await;
+    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed)
+        .await;
     until("all are linked", async || {
         nodes[0].members().await.expect("it runs").iter().all(|member| member.linked)
     })
@@ -94,7 +106,8 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
     for node in &nodes {
         node.set("k", "after").await.expect("committed");
     }
-    let certificates = nodes[0].status().await.expect("it runs").certificates.expect("a driver tells");
+    let certificates =
+        nodes[0].status().await.expect("it runs").certificates.expect("a driver tells");
     assert_eq!(certificates.ca.len(), 2);
     end_all(&nodes).await;
     assert!(matches!(renew(&nodes[0], own("n1")).await, Err(RenewalError::Ended(_))));
@@ -108,9 +121,11 @@ fn issue(authority: &Authority, name: &str) -> Tls {
 
 /// Returns two authorities, and three nodes with certificates of the first.
 async fn three(fixture: &Fixture<'_>) -> (Authority, Authority, Vec<Node>) {
-    let (ours, other) = (Authority::new("ours").expect("a CA"), Authority::new("other").expect("a CA"));
-    let nodes =
-        fixture.found_with(&NAMES, |config| config.tls = Some(issue(&ours, config.node_id.as_str()))).await;
+    let (ours, other) =
+        (Authority::new("ours").expect("a CA"), Authority::new("other").expect("a CA"));
+    let nodes = fixture
+        .found_with(&NAMES, |config| config.tls = Some(issue(&ours, config.node_id.as_str())))
+        .await;
     (ours, other, nodes)
 }
 
@@ -133,7 +148,10 @@ pub(super) async fn certificates_that_cannot_be_used(fixture: &Fixture<'_>) {
         (Tls { cert: "nonsense".to_owned(), ..good.clone() }, "no PEM text"),
     ] {
         let refused = renew(&nodes[0], tls).await.expect_err(said);
-        assert!(matches!(refused, RenewalError::Bad(_)) && refused.to_string().contains(said), "{refused}");
+        assert!(
+            matches!(refused, RenewalError::Bad(_)) && refused.to_string().contains(said),
+            "{refused}"
+        );
         wait_for_event(
             &mut events,
             said,
@@ -143,7 +161,8 @@ pub(super) async fn certificates_that_cannot_be_used(fixture: &Fixture<'_>) {
     }
     assert_eq!(certificates().await, before);
     renew(&nodes[0], good).await.expect("it is good");
-    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed).await;
+    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed)
+        .await;
     nodes[0].set("k", "v").await.expect("links move over");
     end_all(&nodes).await;
 }
@@ -154,7 +173,9 @@ pub(super) async fn an_authority_is_replaced(fixture: &Fixture<'_>) {
     for (issuer, ca) in [(&old, &both[..]), (&new, &both), (&new, new.cert_pem())] {
         for (node, name) in nodes.iter().zip(NAMES) {
             let before = node.metrics().links_up;
-            renew(node, Tls { ca: ca.to_owned(), ..issue(issuer, name) }).await.expect("it is good");
+            renew(node, Tls { ca: ca.to_owned(), ..issue(issuer, name) })
+                .await
+                .expect("it is good");
             until("both links are made anew", async || node.metrics().links_up >= before + 2).await;
             node.set("step", name).await.expect("a quorum");
         }
@@ -163,7 +184,10 @@ pub(super) async fn an_authority_is_replaced(fixture: &Fixture<'_>) {
         let certificates = node.status().await.expect("it runs").certificates.expect("it has some");
         assert_eq!(certificates.ca.len(), 1);
         assert!(certificates.ca[0].name.contains("other"), "{certificates:?}");
-        assert!(certificates.own.days_left >= 729 && certificates.peers.len() == 2, "{certificates:?}");
+        assert!(
+            certificates.own.days_left >= 729 && certificates.peers.len() == 2,
+            "{certificates:?}"
+        );
         assert!(node.members().await.expect("it runs").iter().all(|member| member.linked));
     }
     end_all(&nodes).await;
@@ -176,8 +200,8 @@ pub(super) async fn an_authority_that_is_trusted_no_more(fixture: &Fixture<'_>) 
     for (node, name) in nodes.iter().zip(NAMES).skip(1) {
         renew(node, Tls { ca: both.clone(), ..issue(&ours, name) }).await.expect("it is good");
     }
-    // Only this node gets the new certificate, and it no longer trusts the former authority. This is the
-    // wrong way to replace one.
+    // Only this node gets the new certificate, and it no longer trusts the former authority. This
+    // is the wrong way to replace one.
     renew(&nodes[0], issue(&other, "n1")).await.expect("it is good");
     let mut cut = BTreeSet::new();
     while cut.len() < 2 {
@@ -190,13 +214,15 @@ pub(super) async fn an_authority_that_is_trusted_no_more(fixture: &Fixture<'_>) 
     nodes[1].set("k", "v").await.expect("the others go on");
     // Nodes that it trusts connect again, and the others do not.
     renew(&nodes[1], Tls { ca: both, ..issue(&other, "n2") }).await.expect("it is good");
-    until("n1 has a link to n2", async || known(&nodes[0], "n2").await.is_some_and(|n2| n2.linked)).await;
+    until("n1 has a link to n2", async || known(&nodes[0], "n2").await.is_some_and(|n2| n2.linked))
+        .await;
     assert!(known(&nodes[0], "n3").await.is_none_or(|n3| !n3.linked));
     end_all(&nodes).await;
 }
 
 pub(super) async fn certificate_files_that_change(fixture: &Fixture<'_>) {
-    let (ours, other) = (Authority::new("ours").expect("a CA"), Authority::new("other").expect("a CA"));
+    let (ours, other) =
+        (Authority::new("ours").expect("a CA"), Authority::new("other").expect("a CA"));
     let dir = fixture.dir("certificates");
     fs::create_dir_all(&dir).expect("a directory");
     let path = |name: &str| format!("{dir}/{name}");
@@ -218,8 +244,9 @@ pub(super) async fn certificate_files_that_change(fixture: &Fixture<'_>) {
     config.tls_files.as_mut().expect("just set").look_every = Duration::from_millis(20);
     let node = fixture.start(config);
     let mut events = node.events().expect("room for a reader");
-    let ca =
-        async || node.status().await.expect("it runs").certificates.expect("it has some").ca[0].name.clone();
+    let ca = async || {
+        node.status().await.expect("it runs").certificates.expect("it has some").ca[0].name.clone()
+    };
     let former = ca().await;
     put("key.pem", "half");
     wait_for_event(&mut events, "that they were refused", |event| {
@@ -228,7 +255,12 @@ pub(super) async fn certificate_files_that_change(fixture: &Fixture<'_>) {
     .await;
     assert_eq!(ca().await, former);
     place(&other);
-    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed).await;
-    assert!(ca().await.contains("other") && former.contains("ours"), "{former}, then {}", ca().await);
+    wait_for_event(&mut events, "that they were renewed", |event| *event == Event::CertsRenewed)
+        .await;
+    assert!(
+        ca().await.contains("other") && former.contains("ours"),
+        "{former}, then {}",
+        ca().await
+    );
     node.end().await;
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use diskeyval_core::host::certs::{Authority, Issued};
 use diskeyval_core::host::{Added, Swap, WatchEvent};
 use diskeyval_core::{
-    Batch, ClientAccess, ClientConfig, Expect, Expiry, KeyRange, Op, Outcome, Read, Refusal, Scan, Tls,
+    Batch, ClientAccess, ClientConfig, Expect, Expiry, KeyRange, Op, Outcome, Read, Refusal, Scan,
+    Tls,
 };
 
 use super::super::fixture::{Fixture, NAMES, end_all, refused, renew, set, until};
@@ -43,7 +44,8 @@ impl<'f> Cluster<'f> {
         for node in &self.nodes {
             config = config.node("127.0.0.1", node.local_addr().port()).expect("an address");
         }
-        config.tls = Some(tls(&self.authority, self.authority.issue_client(name).expect("a certificate")));
+        config.tls =
+            Some(tls(&self.authority, self.authority.issue_client(name).expect("a certificate")));
         self.fixture.product.connect(config).expect("a good configuration")
     }
 }
@@ -53,7 +55,8 @@ fn tls(authority: &Authority, Issued { cert_pem, key_pem }: Issued) -> Tls {
 }
 
 pub(super) async fn outside(fixture: &Fixture<'_>) {
-    let cluster = Cluster::new(fixture, &[ClientAccess::to_write("web").expect("a good name")]).await;
+    let cluster =
+        Cluster::new(fixture, &[ClientAccess::to_write("web").expect("a good name")]).await;
     let client = cluster.client("web");
     let revision = client.set("k", "1").await.expect("written").revision;
     assert!(client.is_connected());
@@ -74,9 +77,13 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     client.parcels().set("typed", &Parcel::default()).await.expect("written");
     assert!(matches!(client.submit(set("c", "1")).await, Ok(Outcome::Set { .. })));
     assert!(client.submit_batch(Batch::from(Op::add("n", 1))).await.expect("written").applied);
-    assert_eq!(client.submit_get("n", Read::Lease).await.expect("read").expect("present").value, "3");
+    assert_eq!(
+        client.submit_get("n", Read::Lease).await.expect("read").expect("present").value,
+        "3"
+    );
 
-    let page = client.scan(Scan::from(KeyRange::all()).limit(2), Read::Linearizable).await.expect("read");
+    let page =
+        client.scan(Scan::from(KeyRange::all()).limit(2), Read::Linearizable).await.expect("read");
     assert_eq!((page.pairs.len(), page.next.is_some()), (2, true));
     let next = client.scan(page.next.expect("more"), Read::Linearizable).await.expect("read");
     assert_eq!((next.pairs.len(), next.revision), (2, page.revision));
@@ -106,7 +113,8 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     assert!(is_update(watcher.next().await));
     until("it sees the new value", async || is_update(present.next().await)).await;
     assert!(!lease.is_lost() && !lock.is_lost() && !leads.is_lost());
-    let queue = client.scan(KeyRange::prefix("lock/6/leader/"), Read::Linearizable).await.expect("read");
+    let queue =
+        client.scan(KeyRange::prefix("lock/6/leader/"), Read::Linearizable).await.expect("read");
     _ = cluster.nodes[1].batch(Op::delete(queue.pairs[0].0.clone())).await.expect("written");
     assert!(leads.wait_lost(LONG_TIMEOUT).await, "the next node reports the deletion of its key");
     assert_eq!(refused(leads.unlock().await), Refusal::LeaseEnded);
@@ -132,7 +140,13 @@ pub(super) async fn rights(fixture: &Fixture<'_>) {
     let is_no_right = |refusal| matches!(refusal, Refusal::ByNode { is_temporary: false, .. });
     assert!(is_no_right(refused(web.set("open/k", "1").await)));
     assert!(is_no_right(refused(web.scan(KeyRange::all(), Read::Linearizable).await)));
-    assert!(web.scan(KeyRange::prefix("open/"), Read::Linearizable).await.expect("it may").pairs.is_empty());
+    assert!(
+        web.scan(KeyRange::prefix("open/"), Read::Linearizable)
+            .await
+            .expect("it may")
+            .pairs
+            .is_empty()
+    );
     let long = KeyRange::between("open/", "open/".repeat(1_000));
     let refusal = refused(web.scan(long, Read::Linearizable).await);
     assert!(refusal.to_string().contains("4097"), "{refusal}");

@@ -17,7 +17,10 @@ async fn changes(events: &mut Events, n: usize) -> Vec<Change> {
     while found.len() < n {
         match events.next_timeout(LONG_TIMEOUT).await.expect("a change in time") {
             Notice::Event(Event::Change(change)) => found.push(change),
-            other => assert!(!matches!(other, Notice::Lagged { .. } | Notice::Resync { .. }), "{other:?}"),
+            other => assert!(
+                !matches!(other, Notice::Lagged { .. } | Notice::Resync { .. }),
+                "{other:?}"
+            ),
         }
     }
     found
@@ -42,7 +45,8 @@ pub(super) async fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
     let events = |node: &Node| node.events().expect("room for a reader");
     let mut subscriptions: Vec<Events> = nodes.iter().chain(&nodes).map(events).collect();
     let mut without_changes = nodes[0].events_without_changes().expect("room for a reader");
-    // A node handles the requests of a handle in order: once this is answered, every node reports events.
+    // A node handles the requests of a handle in order: once this is answered, every node reports
+    // events.
     for node in &nodes {
         node.status().await.expect("it runs");
     }
@@ -50,7 +54,8 @@ pub(super) async fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
     for round in 0..3 {
         let pending: Vec<_> = (0..WRITES / 3)
             .map(|n| {
-                let (key, value) = (Bytes::from(format!("k{}", n % 20)), Bytes::from(format!("{round}-{n}")));
+                let (key, value) =
+                    (Bytes::from(format!("k{}", n % 20)), Bytes::from(format!("{round}-{n}")));
                 let command = match n % 7 {
                     6 => Command::Delete { key: key.clone() },
                     _ => Command::Set { key: key.clone(), value: value.clone() },
@@ -65,7 +70,9 @@ pub(super) async fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
             .expect("it leads");
         for (key, value, pending) in pending {
             match pending.await.expect("committed") {
-                Outcome::Set { revision } => assert_eq!(expected.insert(revision, (key, Some(value))), None),
+                Outcome::Set { revision } => {
+                    assert_eq!(expected.insert(revision, (key, Some(value))), None)
+                }
                 Outcome::Deleted { revision, found: true } => {
                     assert_eq!(expected.insert(revision, (key, None)), None);
                 }
@@ -93,7 +100,10 @@ pub(super) async fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
         .await
         .into_iter()
         .partition(|notice| matches!(notice, Notice::Event(Event::Leader { .. })));
-    assert!(!leaders.is_empty() && others.iter().all(|notice| notice.change().is_none()), "{others:?}");
+    assert!(
+        !leaders.is_empty() && others.iter().all(|notice| notice.change().is_none()),
+        "{others:?}"
+    );
 }
 
 pub(super) async fn too_many_readers(fixture: &Fixture<'_>) {
@@ -140,7 +150,10 @@ pub(super) async fn who_is_too_slow(fixture: &Fixture<'_>) {
             }
         }
     };
-    assert!(missed > 0 && read + usize::try_from(missed).expect("few") == WRITES, "{read} and {missed}");
+    assert!(
+        missed > 0 && read + usize::try_from(missed).expect("few") == WRITES,
+        "{read} and {missed}"
+    );
     // The gap is reported once, and then the next event follows.
     assert_eq!(slow.try_next(), None);
     let next = node.set("k", "w").await.expect("committed").revision;
@@ -192,7 +205,8 @@ pub(super) async fn what_else_is_told(fixture: &Fixture<'_>) {
     assert!(!unread.is_over());
     nodes[0].end().await;
     assert!(!unread.is_over(), "there is something to be read");
-    let last_change = rest(&mut unread).await.iter().rev().find_map(|notice| Some(notice.change()?.revision));
+    let last_change =
+        rest(&mut unread).await.iter().rev().find_map(|notice| Some(notice.change()?.revision));
     assert_eq!(last_change, Some(last));
     assert!(unread.is_over());
     assert_eq!(

@@ -33,9 +33,15 @@ pub(super) async fn keys_that_expire(fixture: &Fixture<'_>) {
     until("it is gone", async || value(&nodes[2], "session").await.is_none()).await;
     assert!(asked.elapsed() >= ttl, "it is gone too early");
     let view = nodes[2].view_with(Read::Linearizable).await.expect("all keys");
-    assert_eq!((view.len(), view.expires_in(b"kept"), view.expires_in(b"persisted")), (3, None, None));
+    assert_eq!(
+        (view.len(), view.expires_in(b"kept"), view.expires_in(b"persisted")),
+        (3, None, None)
+    );
     assert!(view.expires_in(b"parcel").is_some_and(|left| left > TTL));
-    assert!(matches!(refused(nodes[0].set_with("k", "v", Duration::ZERO).await), Refusal::BadBatch { .. }));
+    assert!(matches!(
+        refused(nodes[0].set_with("k", "v", Duration::ZERO).await),
+        Refusal::BadBatch { .. }
+    ));
     end_all(&nodes).await;
 }
 
@@ -47,7 +53,8 @@ pub(super) async fn changed_keys_expire(fixture: &Fixture<'_>) {
         nodes[0].parcels().set_with(key, &Parcel::default(), lease.id()).await.expect("committed");
     }
     nodes[1].update("updated", |_: Option<&[u8]>| "2").await.expect("committed");
-    let before = nodes[1].get_with("swapped", Read::Linearizable).await.expect("read").expect("it is there");
+    let before =
+        nodes[1].get_with("swapped", Read::Linearizable).await.expect("read").expect("it is there");
     let swap = nodes[1].compare_and_set("swapped", Expect::Revision(before.revision), "2").await;
     assert!(swap.expect("committed").swapped());
     let change = |found: Option<Parcel>| found.expect("it is there");
@@ -101,7 +108,11 @@ pub(super) async fn locks(fixture: &Fixture<'_>) {
     let first = nodes[0].lock("jobs", TTL).await.expect("it is free");
     assert!(nodes[1].try_lock("jobs", TTL).await.expect("an answer").is_none());
     assert!(
-        nodes[1].lock_timeout("jobs", TTL, Duration::from_millis(50)).await.expect("an answer").is_none()
+        nodes[1]
+            .lock_timeout("jobs", TTL, Duration::from_millis(50))
+            .await
+            .expect("an answer")
+            .is_none()
     );
     let other = nodes[1].try_lock("jobs/1", TTL).await.expect("an answer").expect("another lock");
     let keys = async || nodes[0].view_with(Read::Linearizable).await.expect("all keys");
@@ -153,8 +164,12 @@ async fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
     let here = nodes[0].lock("here", LONG_TIMEOUT * 10).await.expect("it is free");
     delete(&nodes[0], "lock/4/here/").await;
     assert!(here.is_lost(), "the node knows it before it answers");
-    let there =
-        nodes[0].campaign("there", LONG_TIMEOUT * 10).next().await.expect("the node runs").expect("elected");
+    let there = nodes[0]
+        .campaign("there", LONG_TIMEOUT * 10)
+        .next()
+        .await
+        .expect("the node runs")
+        .expect("elected");
     delete(&nodes[1], "lock/5/there/").await;
     assert!(there.wait_lost(LONG_TIMEOUT).await && there.is_lost());
     assert_eq!(refused(there.unlock().await), Refusal::LeaseEnded);
@@ -175,7 +190,12 @@ pub(super) async fn elections(fixture: &Fixture<'_>) {
     thread::scope(|scope| {
         let next = scope.spawn(|| {
             wait(async {
-                nodes[1].campaign("cleanup", TTL).next().await.expect("the node runs").expect("elected")
+                nodes[1]
+                    .campaign("cleanup", TTL)
+                    .next()
+                    .await
+                    .expect("the node runs")
+                    .expect("elected")
             })
         });
         wait(until("there is another candidate", async || nodes[0].len().await == Ok(2)));

@@ -63,15 +63,20 @@ async fn client(number: u64, node: &Node, recorder: &Recorder) {
             }
             3..=5 => {
                 let result = node.get_with(key.clone(), Read::Linearizable).await;
-                let revision =
-                    result.as_ref().ok().and_then(|found| found.as_ref().map(|found| found.revision));
+                let revision = result
+                    .as_ref()
+                    .ok()
+                    .and_then(|found| found.as_ref().map(|found| found.revision));
                 let result = result.map(|found| found.map(|found| text(&found.value)));
                 (Action::Get { outcome: outcome(result) }, revision)
             }
             6 => {
                 let result = node.delete(key.clone()).await;
-                let revision =
-                    result.as_ref().ok().filter(|deleted| deleted.found).map(|deleted| deleted.revision);
+                let revision = result
+                    .as_ref()
+                    .ok()
+                    .filter(|deleted| deleted.found)
+                    .map(|deleted| deleted.revision);
                 (Action::Delete { outcome: outcome(result.map(|deleted| deleted.found)) }, revision)
             }
             _ => {

@@ -22,7 +22,9 @@ pub(super) async fn members_wait_for_init(fixture: &Fixture<'_>) {
     };
     let mut nodes = vec![start(members[0]).await, start(members[1]).await];
     let hasty = nodes[0].with_timeout(Duration::from_millis(200));
-    assert!(matches!(refused(hasty.init().await), Refusal::NotInitialized { why } if why.contains("n3")));
+    assert!(
+        matches!(refused(hasty.init().await), Refusal::NotInitialized { why } if why.contains("n3"))
+    );
     nodes.push(start(members[2]).await);
     assert!(
         matches!(refused(hasty.set("k", "v").await), Refusal::NoQuorum { why } if why.contains("node.init()"))

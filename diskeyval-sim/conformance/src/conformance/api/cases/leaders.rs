@@ -6,7 +6,9 @@ use std::thread;
 use diskeyval_core::host::wait;
 use diskeyval_core::{Address, Command, Expect, Hindrance, KeyRange, MemberChange, Read, Refusal};
 
-use super::super::fixture::{Fixture, NAMES, end_all, id, leader, member, refused, set, split, until, value};
+use super::super::fixture::{
+    Fixture, NAMES, end_all, id, leader, member, refused, set, split, until, value,
+};
 use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels};
 
 async fn hindrance(asked: &Node, to: Option<&str>) -> Hindrance {
@@ -21,7 +23,11 @@ pub(super) async fn leadership_goes_where_it_is_wanted(fixture: &Fixture<'_>) {
     for wanted in &nodes {
         for asked in &nodes {
             asked.transfer_leadership(Some(wanted.id()), LONG_TIMEOUT).await.expect("it leads");
-            assert_eq!(asked.leader_id(), Some(wanted.id().clone()), "the one that was asked sees it");
+            assert_eq!(
+                asked.leader_id(),
+                Some(wanted.id().clone()),
+                "the one that was asked sees it"
+            );
         }
     }
     let former = nodes[leader(&nodes).await].id();
@@ -43,7 +49,12 @@ pub(super) async fn leadership_goes_where_it_is_wanted(fixture: &Fixture<'_>) {
     others[0].end().await;
     let gone = others[0].id();
     until("the leader knows that one is gone", async || {
-        leader.members().await.expect("it runs").iter().any(|one| one.node_id == *gone && !one.linked)
+        leader
+            .members()
+            .await
+            .expect("it runs")
+            .iter()
+            .any(|one| one.node_id == *gone && !one.linked)
     })
     .await;
     let why = hindrance(&others[1], Some(gone.as_str())).await;
@@ -92,7 +103,10 @@ pub(super) async fn everything_after_the_end(fixture: &Fixture<'_>) {
     stopped(refused(node.compare_and_set("k", Expect::Absent, "v").await));
     stopped(refused(node.submit(set("k", "v")).await));
     stopped(refused(
-        node.submit(Command::Delete { key: "k".into() }).wait_timeout(LONG_TIMEOUT).await.expect("at once"),
+        node.submit(Command::Delete { key: "k".into() })
+            .wait_timeout(LONG_TIMEOUT)
+            .await
+            .expect("at once"),
     ));
     stopped(refused(node.submit_get("k", Read::Local).try_take().expect("at once")));
     for read in [Read::Linearizable, Read::Lease, Read::Local] {
@@ -108,7 +122,9 @@ pub(super) async fn everything_after_the_end(fixture: &Fixture<'_>) {
     stopped(refused(node.parcels().get_with("k", Read::Local).await));
     stopped(refused(node.parcels().compare_and_set("k", None, &Parcel::default()).await));
     stopped(refused(node.parcels().get_versioned("k", Read::Local).await));
-    stopped(refused(node.parcels().compare_and_set_with("k", Expect::Absent, &Parcel::default()).await));
+    stopped(refused(
+        node.parcels().compare_and_set_with("k", Expect::Absent, &Parcel::default()).await,
+    ));
     stopped(refused(node.parcels().delete("k").await));
     stopped(refused(node.parcels().exists("k").await));
     stopped(refused(node.parcels().scan(KeyRange::all(), Read::Local).await.map(drop)));
@@ -127,7 +143,10 @@ pub(super) async fn everything_after_the_end(fixture: &Fixture<'_>) {
     stopped(refused(node.submit_change(MemberChange::Remove { node: id("n2") }).await));
     stopped(refused(node.recover_accepting_data_loss(LONG_TIMEOUT).await));
     assert_eq!(node.events().expect("room for a reader").next().await, None);
-    assert_eq!((node.is_leader(), node.leader_id(), node.ready(), node.fault()), (false, None, false, None));
+    assert_eq!(
+        (node.is_leader(), node.leader_id(), node.ready(), node.fault()),
+        (false, None, false, None)
+    );
     assert_eq!((node.id(), node.local_addr(), node.peers()), (&id("n1"), address, Vec::new()));
     assert!(node.metrics().commits_applied > 0, "what it counted stays");
     assert!(TcpStream::connect(address).is_err(), "nobody listens any more");

@@ -1,5 +1,5 @@
-//! Runs the calls at a node, at a client, and at a client that is limited to a prefix, and compares the
-//! results.
+//! Runs the calls at a node, at a client, and at a client that is limited to a prefix, and compares
+//! the results.
 
 mod scripts;
 
@@ -37,8 +37,8 @@ const DIFFERENCES: &[Difference] = &[
         &["set"],
         Who::AllClients,
         "ok, then ByNode",
-        "The refusal of the node, such as `TooLarge`, is a `ByNode` with its text. So are most refusals of \
-         other calls",
+        "The refusal of the node, such as `TooLarge`, is a `ByNode` with its text. So are most \
+         refusals of other calls",
     ),
     Difference(
         &["transaction"],
@@ -50,15 +50,22 @@ const DIFFERENCES: &[Difference] = &[
         &["len", "is_empty"],
         Who::WithPrefix,
         "ByNode",
-        "A client with a prefix is refused, since these read all keys. Use `scan`, `count` or `mirror`",
+        "A client with a prefix is refused, since these read all keys. Use `scan`, `count` or \
+         `mirror`",
     ),
     Difference(
         &["view", "view_with"],
         Who::AllClients,
         "ByNode",
-        "Refused, since a client cannot learn when keys expire. Use `scan`, `mirror` or `transaction`",
+        "Refused, since a client cannot learn when keys expire. Use `scan`, `mirror` or \
+         `transaction`",
     ),
-    Difference(&["status"], Who::AllClients, "of another", "Returns the status of the client's node"),
+    Difference(
+        &["status"],
+        Who::AllClients,
+        "of another",
+        "Returns the status of the client's node",
+    ),
     Difference(
         &["prometheus"],
         Who::AllClients,
@@ -70,21 +77,27 @@ const DIFFERENCES: &[Difference] = &[
 pub(super) async fn clients_are_like_nodes(fixture: &Fixture<'_>) {
     let rule = |name| ClientAccess::to_write(name).expect("a good name");
     let lock = format!("lock/{}/{LOCK}/", LOCK.len());
-    let cluster =
-        Cluster::new(fixture, &[rule("all"), rule("app").prefix("app/"), rule("app").prefix(&lock)]).await;
+    let cluster = Cluster::new(
+        fixture,
+        &[rule("all"), rule("app").prefix("app/"), rule("app").prefix(&lock)],
+    )
+    .await;
     // The scripts end their store, so the node comes last.
     let all = scripts::run(cast(&cluster.client("all")), "all/");
     let limited = scripts::run(cast(&cluster.client("app")), "app/");
     let of_node = scripts::run(cast(&cluster.nodes[0]), "node/");
     let mut wrong = Vec::new();
     for (((method, of_node), (_, all)), (_, limited)) in of_node.into_iter().zip(all).zip(limited) {
-        for (found, kinds) in [(all, &[Who::AllClients][..]), (limited, &[Who::WithPrefix, Who::AllClients])]
+        for (found, kinds) in
+            [(all, &[Who::AllClients][..]), (limited, &[Who::WithPrefix, Who::AllClients])]
         {
-            let listed = DIFFERENCES.iter().find(|one| one.0.contains(&method) && kinds.contains(&one.1));
+            let listed =
+                DIFFERENCES.iter().find(|one| one.0.contains(&method) && kinds.contains(&one.1));
             let wanted = listed.map_or(&of_node[..], |one| one.2);
             if found != wanted || listed.is_some() && wanted == of_node {
                 wrong.push(format!(
-                    "{method}: a node has {of_node:?}; a client should have {wanted:?}, and has {found:?}"
+                    "{method}: a node has {of_node:?}; a client should have {wanted:?}, and has \
+                     {found:?}"
                 ));
             }
         }
@@ -107,8 +120,13 @@ mod tests {
             "| Call | At a client |\n|---|---|\n{}\n",
             String::from_iter(DIFFERENCES.iter().map(row))
         );
-        let manual =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/src/clients.md"));
-        assert!(manual.expect("the manual").contains(&table), "clients.md lacks this table:\n{table}");
+        let manual = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/src/clients.md"
+        ));
+        assert!(
+            manual.expect("the manual").contains(&table),
+            "clients.md lacks this table:\n{table}"
+        );
     }
 }

@@ -10,8 +10,8 @@ use diskeyval_core::storage::NoRecovery;
 use diskeyval_core::{Error, Fault, MemberChange, MemberRole, Read, Refusal, Standing};
 
 use super::super::fixture::{
-    Fixture, NAMES, at, each, end_all, id, knowing, part, peer, refused, standing, until, until_cut_off,
-    value,
+    Fixture, NAMES, at, each, end_all, id, knowing, part, peer, refused, standing, until,
+    until_cut_off, value,
 };
 use super::super::{LONG_TIMEOUT, Node};
 use crate::conformance::damage::damage_a_flush;
@@ -29,13 +29,15 @@ pub(super) async fn restarted_as_a_whole(fixture: &Fixture<'_>) {
     assert!(first[1].snapshot().await.expect("durable") > 50);
     first[0].delete("k49").await.expect("committed");
     let before = first[0].view().await.expect("it runs");
-    let lives: Vec<_> = each(&first, async |node| node.status().await.expect("it runs").incarnation).await;
+    let lives: Vec<_> =
+        each(&first, async |node| node.status().await.expect("it runs").incarnation).await;
     end_all(&first).await;
 
     let again = |which: usize| {
         let others = (0..3).filter(|other| *other != which);
-        let config = others
-            .fold(fixture.durable(NAMES[which]), |config, other| peer(config, NAMES[other], ports[other]));
+        let config = others.fold(fixture.durable(NAMES[which]), |config, other| {
+            peer(config, NAMES[other], ports[other])
+        });
         fixture.start(config.listen("127.0.0.1", ports[which]))
     };
     let second = [0, 1, 2].map(again);
@@ -73,8 +75,8 @@ pub(super) async fn restarted_as_a_whole(fixture: &Fixture<'_>) {
     end_all(&second).await;
 }
 
-/// After a restart, the members are those of the log, and not those of the options, even before the log was
-/// replayed.
+/// After a restart, the members are those of the log, and not those of the options, even before the
+/// log was replayed.
 pub(super) async fn the_members_of_the_log(fixture: &Fixture<'_>) {
     let nodes = fixture.found(&NAMES, |name| fixture.durable(name)).await;
     let n4 = fixture.start(fixture.durable_joiner("n4", &nodes[0]));
@@ -89,13 +91,17 @@ pub(super) async fn the_members_of_the_log(fixture: &Fixture<'_>) {
     let n1 = fixture.start(peer(options, "n3", 1));
     n1.wait_ready(LONG_TIMEOUT).await.expect("admitted");
     let parts = each(["n1", "n2", "n3", "n4"], async |name| part(&n1, name).await).await;
-    assert_eq!(parts, [Some(MemberRole::Voter), Some(MemberRole::Voter), None, Some(MemberRole::Voter)]);
+    assert_eq!(
+        parts,
+        [Some(MemberRole::Voter), Some(MemberRole::Voter), None, Some(MemberRole::Voter)]
+    );
     end_all(&[n1, nodes[1].clone(), n4]).await;
 }
 
 /// Returns all files of a directory, by name.
 fn contents(dir: &str) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let paths =
+        fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
     paths.map(|path| (path.clone(), fs::read(path).expect("a file"))).collect()
 }
 
@@ -105,8 +111,9 @@ pub(super) async fn a_damaged_file(fixture: &Fixture<'_>) {
         node.set(format!("k{number}"), "v".repeat(1000)).await.expect("committed");
     }
     node.end().await;
-    let is_log =
-        |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("wal-"));
+    let is_log = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("wal-"))
+    };
     let (path, mut bytes) =
         contents(&fixture.dir("n1")).into_iter().find(|(path, _)| is_log(path)).expect("a log");
     damage_a_flush(&mut bytes);
@@ -122,22 +129,32 @@ pub(super) async fn a_damaged_file(fixture: &Fixture<'_>) {
         refused(soon.get("k1").await),
         refused(soon.get_with("k1", Read::Local).await),
     ] {
-        assert!(matches!(&why, Refusal::Damaged(damage) if is_named(&damage.to_string())), "{why:?}");
+        assert!(
+            matches!(&why, Refusal::Damaged(damage) if is_named(&damage.to_string())),
+            "{why:?}"
+        );
     }
     assert!(!node.ready() && node.fault().is_none());
     let why = refused(soon.wait_ready(Duration::ZERO).await);
     assert!(matches!(&why, Refusal::NotAdmitted { why } if is_named(why)), "{why:?}");
 
     // No other node can admit it again, so an operator has to decide.
-    let done =
-        node.recover_accepting_data_loss(LONG_TIMEOUT).await.expect("it goes on from what can be verified");
-    assert!(done.node == id("n1") && !done.left_out.is_empty() && done.seen >= done.kept, "{done:?}");
+    let done = node
+        .recover_accepting_data_loss(LONG_TIMEOUT)
+        .await
+        .expect("it goes on from what can be verified");
+    assert!(
+        done.node == id("n1") && !done.left_out.is_empty() && done.seen >= done.kept,
+        "{done:?}"
+    );
     node.wait_ready(LONG_TIMEOUT).await.expect("it serves");
     assert!(value(&node, "k0").await.is_some() && value(&node, "k19").await.is_none());
     node.set("k19", "again").await.expect("committed");
     node.end().await;
     assert!(
-        contents(&fixture.dir("n1")).keys().any(|path| path.to_string_lossy().ends_with(&format!("-{name}")))
+        contents(&fixture.dir("n1"))
+            .keys()
+            .any(|path| path.to_string_lossy().ends_with(&format!("-{name}")))
     );
 }
 
@@ -194,11 +211,15 @@ pub(super) async fn a_quorum_lost_for_good(fixture: &Fixture<'_>) {
     until_cut_off(survivor).await;
     let change = survivor.submit_change(MemberChange::Remove { node: id("n2") });
     let former = survivor.status().await.expect("it runs").cluster_id;
-    let done = survivor.recover_accepting_data_loss(LONG_TIMEOUT).await.expect("a new cluster is forced");
+    let done =
+        survivor.recover_accepting_data_loss(LONG_TIMEOUT).await.expect("a new cluster is forced");
     assert_eq!((&done.node, Some(done.former)), (&id("n1"), former));
     assert!(done.kept >= done.committed && done.left_out.is_empty(), "{done:?}");
     let why = refused(change.await);
-    assert!(matches!(&why, Refusal::NoQuorum { why } if why.contains("recovered alone")), "{why:?}");
+    assert!(
+        matches!(&why, Refusal::NoQuorum { why } if why.contains("recovered alone")),
+        "{why:?}"
+    );
     survivor.wait_ready(LONG_TIMEOUT).await.expect("it serves");
     assert_eq!(survivor.status().await.expect("it runs").cluster_id, Some(done.cluster));
     assert_eq!(value(survivor, "k").await.as_deref(), Some("v"));
@@ -226,7 +247,8 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
     for number in 0..10 {
         nodes[0].set(format!("k{number}"), "v").await.expect("committed");
     }
-    let revision = nodes[0].get_with("k9", Read::Local).await.expect("read").expect("its own write").revision;
+    let revision =
+        nodes[0].get_with("k9", Read::Local).await.expect("read").expect("its own write").revision;
     let dir = fixture.dir("n1");
     let used = Recoverable::open(&dir).map(|_| ()).expect_err("a node is at work there");
     assert!(matches!(used, RecoverError::Directory(StartError::DirectoryInUse { .. })), "{used:?}");
@@ -236,14 +258,19 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
     let before = contents(&dir);
     let found = Recoverable::open(&dir).expect("it can go on");
     assert_eq!(found.report().node, id("n1"));
-    assert!(found.report().kept.0 >= revision && found.report().left_out.is_empty(), "{:?}", found.report());
+    assert!(
+        found.report().kept.0 >= revision && found.report().left_out.is_empty(),
+        "{:?}",
+        found.report()
+    );
     let held = fixture.refusal(fixture.durable("n1"));
     assert!(matches!(held, StartError::DirectoryInUse { .. }), "{held:?}");
     drop(found);
     assert_eq!(contents(&dir), before);
 
     let done = Recoverable::open(&dir).expect("it is free").accept_data_loss().expect("done");
-    let aside = contents(&dir).keys().filter(|path| path.to_string_lossy().contains(&done.prefix)).count();
+    let aside =
+        contents(&dir).keys().filter(|path| path.to_string_lossy().contains(&done.prefix)).count();
     assert!(aside > 0 && aside == done.set_aside, "{aside}: {done:?}");
     let alone = fixture.alone(fixture.durable("n1")).await;
     assert_eq!(value(&alone, "k9").await.as_deref(), Some("v"));
@@ -259,7 +286,10 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
     );
     let nowhere = fixture.dir("nowhere");
     let missing = Recoverable::open(&nowhere).map(|_| ()).expect_err("there is none");
-    assert!(matches!(missing, RecoverError::Directory(StartError::Directory { .. })), "{missing:?}");
+    assert!(
+        matches!(missing, RecoverError::Directory(StartError::Directory { .. })),
+        "{missing:?}"
+    );
     assert!(!fixture.is_there("nowhere"));
     fs::create_dir(&nowhere).expect("made");
     let empty = Recoverable::open(&nowhere).map(|_| ()).expect_err("there is nothing");

@@ -10,8 +10,8 @@ use diskeyval_core::{
 
 use super::super::LONG_TIMEOUT;
 use super::super::fixture::{
-    Fixture, NAMES, at, each, end_all, id, knowing, known, leader, member, obstacle, part, split, standing,
-    until, value, wait_for_event,
+    Fixture, NAMES, at, each, end_all, id, knowing, known, leader, member, obstacle, part, split,
+    standing, until, value, wait_for_event,
 };
 
 pub(super) async fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) {
@@ -73,7 +73,8 @@ pub(super) async fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) 
     end_all(&[n4, nodes[0].clone(), nodes[1].clone(), nodes[2].clone()]).await;
 }
 
-/// One call changes all. It returns when the new nodes have caught up and the outgoing ones are removed.
+/// One call changes all. It returns when the new nodes have caught up and the outgoing ones are
+/// removed.
 pub(super) async fn all_but_one_by_one_call(fixture: &Fixture<'_>) {
     let nodes = fixture.three().await;
     nodes[0].set("k", "v").await.expect("committed");
@@ -84,8 +85,13 @@ pub(super) async fn all_but_one_by_one_call(fixture: &Fixture<'_>) {
     let rest = [nodes[0].clone(), new[0].clone(), new[1].clone()];
     for node in &rest {
         node.wait_ready(LONG_TIMEOUT).await.expect("admitted");
-        let names: Vec<String> =
-            node.members().await.expect("it runs").iter().map(|one| one.node_id.to_string()).collect();
+        let names: Vec<String> = node
+            .members()
+            .await
+            .expect("it runs")
+            .iter()
+            .map(|one| one.node_id.to_string())
+            .collect();
         assert_eq!(names, ["n1", "n4", "n5"]);
         assert_eq!(value(node, "k").await.as_deref(), Some("v"));
     }
@@ -132,9 +138,12 @@ pub(super) async fn removed_while_it_was_away(fixture: &Fixture<'_>) {
     hasty.election_timeout = Duration::from_millis(50);
     hasty.heartbeat = Duration::from_millis(10);
     let back = fixture.start(hasty);
-    until("it has asked in vain, again and again", async || back.metrics().pre_votes_started >= 10).await;
-    until("it was turned away by both", async || rest.iter().all(|node| node.metrics().links_refused >= 2))
+    until("it has asked in vain, again and again", async || back.metrics().pre_votes_started >= 10)
         .await;
+    until("it was turned away by both", async || {
+        rest.iter().all(|node| node.metrics().links_refused >= 2)
+    })
+    .await;
     let why = standing(&back).await;
     assert!(matches!(&why, Standing::Removed(_)), "{why:?}");
     assert_eq!(back.metrics().elections_started, 0);
@@ -146,7 +155,8 @@ pub(super) async fn removed_while_it_was_away(fixture: &Fixture<'_>) {
         assert_eq!(part(node, &name).await, None);
     }
     rest[1].set("k", "on").await.expect("committed");
-    // After it was added again, it is admitted with the data that it has, and also with an empty directory.
+    // After it was added again, it is admitted with the data that it has, and also with an empty
+    // directory.
     rest[0].add_learner(at(&back)).await.expect("announced");
     back.wait_ready(LONG_TIMEOUT).await.expect("taken in");
     assert_eq!(value(&back, "k").await.as_deref(), Some("on"));
@@ -177,8 +187,10 @@ pub(super) async fn who_joins_stands_for_no_election(fixture: &Fixture<'_>) {
     let mut lost = 0;
     while lost < 3 {
         let notice = events.next_timeout(LONG_TIMEOUT).await.expect("it notices");
-        lost +=
-            u32::from(matches!(notice, Notice::Event(Event::LinkDown { why: CloseReason::Goodbye(_), .. })));
+        lost += u32::from(matches!(
+            notice,
+            Notice::Event(Event::LinkDown { why: CloseReason::Goodbye(_), .. })
+        ));
     }
     until("it knows no leader", async || n4.leader_id().is_none()).await;
     assert_eq!(n4.metrics().pre_votes_started, 0);
@@ -204,8 +216,9 @@ pub(super) async fn one_change_at_a_time(fixture: &Fixture<'_>) {
     };
     assert!(busy(nodes[0].promote(&id("n8")).await), "the node that was asked knows it at once");
     until("the others are told by the leader", async || {
-        let told =
-            !each(&nodes[1..], async |node| busy(node.promote(&id("n8")).await)).await.contains(&false);
+        let told = !each(&nodes[1..], async |node| busy(node.promote(&id("n8")).await))
+            .await
+            .contains(&false);
         ended = first.try_take();
         if !told && ended.is_some() {
             // The machine is slow: the change was rolled back before the other nodes were asked.
@@ -220,7 +233,9 @@ pub(super) async fn one_change_at_a_time(fixture: &Fixture<'_>) {
         Some(result) => result,
         None => first.await,
     };
-    let Obstacle::NotReached { leader, node, why } = obstacle(result) else { panic!("it is not there") };
+    let Obstacle::NotReached { leader, node, why } = obstacle(result) else {
+        panic!("it is not there")
+    };
     assert_eq!((Some(leader), node), (nodes[0].leader_id(), id("n9")));
     assert!(why.contains("refused"), "{why}");
     for node in &nodes {
@@ -252,7 +267,8 @@ pub(super) async fn what_is_in_the_way_of_a_change(fixture: &Fixture<'_>) {
     // Without a majority, no change begins.
     end_all(&[nodes[0].clone(), nodes[2].clone()]).await;
     let refused = asked.with_timeout(Duration::from_secs(1)).remove(&id("n1")).await;
-    let alone = matches!(refused, Err(Error::Refused(Refusal::NoQuorum { .. }) | Error::Unknown(_)));
+    let alone =
+        matches!(refused, Err(Error::Refused(Refusal::NoQuorum { .. }) | Error::Unknown(_)));
     assert!(alone, "{refused:?}");
     asked.end().await;
     assert_eq!(asked.remove(&id("n1")).await, Err(Error::Refused(Refusal::Stopped)));

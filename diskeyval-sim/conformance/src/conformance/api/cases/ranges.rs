@@ -16,9 +16,11 @@ use crate::processes::free_address;
 
 /// Returns the next `n` updates.
 async fn updates(watcher: &mut Watcher, n: usize) -> Vec<Update> {
-    each(0..n, async |_| match watcher.next_timeout(LONG_TIMEOUT).await.expect("an update in time") {
-        WatchEvent::Update(update) => update,
-        other => panic!("no update: {other:?}"),
+    each(0..n, async |_| {
+        match watcher.next_timeout(LONG_TIMEOUT).await.expect("an update in time") {
+            WatchEvent::Update(update) => update,
+            other => panic!("no update: {other:?}"),
+        }
     })
     .await
 }
@@ -33,7 +35,8 @@ async fn gap(watcher: &mut Watcher) -> Position {
 pub(super) async fn scans(fixture: &Fixture<'_>) {
     let nodes = fixture.three().await;
     assert!(nodes[0].is_empty().await.expect("read"));
-    let pending: Vec<_> = (0..2500).map(|n| nodes[n % 3].submit(set(format!("k{n:04}"), "v"))).collect();
+    let pending: Vec<_> =
+        (0..2500).map(|n| nodes[n % 3].submit(set(format!("k{n:04}"), "v"))).collect();
     for write in pending {
         write.await.expect("committed");
     }
@@ -56,7 +59,10 @@ pub(super) async fn scans(fixture: &Fixture<'_>) {
     assert!(found.into_iter().eq(expected), "each key once, in descending order");
     let reversed = nodes[0].scan(KeyRange::between("b", "a"), Read::Local).await.map(drop);
     assert_eq!(refused(reversed), Refusal::ReversedRange);
-    assert_eq!(refused(nodes[0].watch(KeyRange::between("b", "a")).await.map(drop)), Refusal::ReversedRange);
+    assert_eq!(
+        refused(nodes[0].watch(KeyRange::between("b", "a")).await.map(drop)),
+        Refusal::ReversedRange
+    );
     let view = nodes[2].view_with(Read::Linearizable).await.expect("read");
     assert_eq!(view.range(&KeyRange::between("k0001", "k0003")).count(), 2);
     end_all(&nodes).await;
@@ -70,7 +76,8 @@ pub(super) async fn each_update_once(fixture: &Fixture<'_>) {
     let mut expected = BTreeMap::new();
     for n in 0..60 {
         let key = format!("k{}", n % 10);
-        let revision = nodes[n % 3].set(key.clone(), n.to_string()).await.expect("committed").revision;
+        let revision =
+            nodes[n % 3].set(key.clone(), n.to_string()).await.expect("committed").revision;
         expected.insert(revision, (key, n.to_string()));
         nodes[n % 3].set("other", n.to_string()).await.expect("committed");
         if n == 30 {
@@ -145,14 +152,17 @@ pub(super) async fn many_watches(fixture: &Fixture<'_>) {
         })
         .await;
     let key = |number: u32| format!("k{number}");
-    let mut watchers: Vec<Watcher> =
-        each(0..WATCHES, async |number| node.watch(KeyRange::one(key(number))).await.expect("it runs")).await;
+    let mut watchers: Vec<Watcher> = each(0..WATCHES, async |number| {
+        node.watch(KeyRange::one(key(number))).await.expect("it runs")
+    })
+    .await;
     let mut idle = node.watch(KeyRange::all()).await.expect("it runs");
     for watcher in watchers.iter_mut().chain([&mut idle]) {
         assert_eq!(watcher.try_next(), None);
     }
     let write = async |value: &str| {
-        let pending: Vec<_> = (0..WATCHES).map(|number| node.submit(set(key(number), value))).collect();
+        let pending: Vec<_> =
+            (0..WATCHES).map(|number| node.submit(set(key(number), value))).collect();
         for write in pending {
             write.await.expect("committed");
         }
@@ -169,7 +179,10 @@ pub(super) async fn many_watches(fixture: &Fixture<'_>) {
     }
     // One that is not read has at most one answer, while the history goes on without it.
     write(&"v".repeat(2000)).await;
-    while !matches!(idle.next_timeout(LONG_TIMEOUT).await.expect("a gap in time"), WatchEvent::Gap { .. }) {}
+    while !matches!(
+        idle.next_timeout(LONG_TIMEOUT).await.expect("a gap in time"),
+        WatchEvent::Gap { .. }
+    ) {}
     node.end().await;
 }
 
@@ -183,7 +196,10 @@ pub(super) async fn typed_ranges(fixture: &Fixture<'_>) {
     // A length that nothing follows.
     let foreign = node.set("k2", "\u{1}\u{7f}").await.expect("committed").revision;
     let deleted = node.parcels().delete("k4").await.expect("committed").revision;
-    assert_eq!((node.parcels().exists("k2").await, node.parcels().exists("k4").await), (Ok(true), Ok(false)));
+    assert_eq!(
+        (node.parcels().exists("k2").await, node.parcels().exists("k4").await),
+        (Ok(true), Ok(false))
+    );
     let names_its_key = |error: &Error| {
         let text = error.to_string();
         assert!(text.contains("\"k2\"") && text.contains("Parcel"), "{text}");
@@ -208,11 +224,13 @@ pub(super) async fn typed_ranges(fixture: &Fixture<'_>) {
         .collect();
     assert_eq!(numbers, [Some(0), Some(1), None, Some(3)]);
 
-    let next =
-        async |watcher: &mut Watcher<TypedUpdate<Parcel>>| match watcher.next_timeout(LONG_TIMEOUT).await {
-            Some(WatchEvent::Update(update)) => update,
-            other => panic!("no update: {other:?}"),
-        };
+    let next = async |watcher: &mut Watcher<TypedUpdate<Parcel>>| match watcher
+        .next_timeout(LONG_TIMEOUT)
+        .await
+    {
+        Some(WatchEvent::Update(update)) => update,
+        other => panic!("no update: {other:?}"),
+    };
     for number in 0..5 {
         let update = next(&mut all).await;
         assert_eq!((update.value, update.previous), (Ok(Some(parcel(number))), Ok(None)));
@@ -222,7 +240,10 @@ pub(super) async fn typed_ranges(fixture: &Fixture<'_>) {
     names_its_key(&update.value.expect_err("another type"));
     assert_eq!(update.previous.expect("a parcel").map(|found| found.value), Some(parcel(2)));
     let update = next(&mut all).await;
-    assert_eq!((update.revision, update.value, all.position().revision()), (deleted, Ok(None), deleted));
+    assert_eq!(
+        (update.revision, update.value, all.position().revision()),
+        (deleted, Ok(None), deleted)
+    );
 
     let mut present = node.parcels().watch_prefix("k").await.expect("it runs");
     let values: Vec<_> = each(0..4, async |_| next(&mut present).await.value).await;
@@ -242,7 +263,8 @@ fn under_load<T>(nodes: &[Node], future: impl Future<Output = T>) -> T {
             wait(async {
                 let mut n = 0_u32;
                 while stopped.try_recv() != Err(std::sync::mpsc::TryRecvError::Disconnected) {
-                    // Both keys always have the same value, but for the moment between the two writes.
+                    // Both keys always have the same value, but for the moment between the two
+                    // writes.
                     for key in ["a", "b"] {
                         nodes[0].set(key, n.to_string()).await.expect("committed");
                     }
@@ -263,7 +285,8 @@ pub(super) async fn backups(fixture: &Fixture<'_>) {
     let file = fixture.dir("backup.dkv");
     let revision = under_load(&nodes, async {
         until("there is something to lose", async || nodes[2].len().await == Ok(2)).await;
-        save_backup(nodes[2].backup(Read::Linearizable).await.expect("read"), &file).expect("written")
+        save_backup(nodes[2].backup(Read::Linearizable).await.expect("read"), &file)
+            .expect("written")
     });
     // The backup is exactly the state at its revision, by the updates that were watched.
     let mut state = BTreeMap::new();
@@ -275,7 +298,9 @@ pub(super) async fn backups(fixture: &Fixture<'_>) {
     }
     let backup = read_backup(&file).expect("a backup");
     let pairs = |view: &diskeyval_core::View| -> BTreeMap<_, _> {
-        view.iter().map(|(key, found)| (key.clone(), (found.value.clone(), found.revision))).collect()
+        view.iter()
+            .map(|(key, found)| (key.clone(), (found.value.clone(), found.revision)))
+            .collect()
     };
     assert_eq!(pairs(&backup.view()), state);
     assert!(matches!(
@@ -287,7 +312,10 @@ pub(super) async fn backups(fixture: &Fixture<'_>) {
     let dir = fixture.dir("n1");
     let restored = restore(backup.clone(), &dir, id("n1"), 0).expect("restored");
     assert!(restored.revision > revision);
-    assert!(matches!(restore(backup.clone(), &dir, id("n1"), 0), Err(BackupError::NotEmpty { .. })));
+    assert!(matches!(
+        restore(backup.clone(), &dir, id("n1"), 0),
+        Err(BackupError::NotEmpty { .. })
+    ));
     let node = fixture.alone(fixture.durable("n1")).await;
     assert_eq!(pairs(&node.view().await.expect("it runs")), state);
     assert!(node.set("a", "new").await.expect("committed").revision > restored.revision);
@@ -327,7 +355,8 @@ async fn time_since_a_backup_counts(fixture: &Fixture<'_>, node: &Node) {
     let backup = saved(stream, "earlier.dkv");
 
     restore(backup.clone(), fixture.dir("n3"), id("n3"), 0).expect("restored");
-    let (restored, replica) = (fixture.alone(fixture.durable("n3")).await, waiting_replica(fixture));
+    let (restored, replica) =
+        (fixture.alone(fixture.durable("n3")).await, waiting_replica(fixture));
     replica.init_from(backup).await.expect("restored");
     for node in [restored, replica] {
         let view = node.view().await.expect("it runs");

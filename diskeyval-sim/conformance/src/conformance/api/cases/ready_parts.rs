@@ -8,7 +8,9 @@ use diskeyval_core::host::certs::Authority;
 use diskeyval_core::host::{StoreConfig, wait};
 use diskeyval_core::{ClientConfig, Config, Error, Op, Refusal};
 
-use super::super::fixture::{Cluster, Fixture, NAMES, each, end_all, free, port_of, refused, until, value};
+use super::super::fixture::{
+    Cluster, Fixture, NAMES, each, end_all, free, port_of, refused, until, value,
+};
 use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels, Store};
 
 /// Three nodes that take batches.
@@ -18,8 +20,10 @@ pub(super) async fn cluster<'p>(fixture: &Fixture<'p>) -> Cluster<'p> {
         config
     };
     let cluster = fixture.dev(patient);
-    until("the cluster takes batches", async || cluster.nodes[0].batch(Op::delete("first")).await.is_ok())
-        .await;
+    until("the cluster takes batches", async || {
+        cluster.nodes[0].batch(Op::delete("first")).await.is_ok()
+    })
+    .await;
     cluster
 }
 
@@ -83,7 +87,8 @@ pub(super) async fn transactions(fixture: &Fixture<'_>) {
     let parcel = |number| Parcel { number, ..Parcel::default() };
     let parcels = node.parcels();
     node.transaction(|tx| parcels.set_in(tx, "parcel", &parcel(7))).await.expect("committed");
-    let double = |old: Option<Parcel>| Ok::<_, Error>((parcel(old.map_or(0, |old| old.number) * 2), 1));
+    let double =
+        |old: Option<Parcel>| Ok::<_, Error>((parcel(old.map_or(0, |old| old.number) * 2), 1));
     assert_eq!(node.parcels().try_update("parcel", double).await, Ok(1));
     assert_eq!(node.transaction(|tx| parcels.get_in(tx, "parcel")).await, Ok(Some(parcel(14))));
     assert_eq!(node.parcels().get_and_expire("parcel", LONG_TIMEOUT).await, Ok(Some(parcel(14))));
@@ -113,8 +118,12 @@ pub(super) async fn many_updates_of_one_key(fixture: &Fixture<'_>) {
     });
     assert_eq!(value(&node, "k").await.map(|value| value.len()), Some(THREADS));
     // Each caller runs its function on its first read, and again in its turn.
-    let (entries, calls) = (node.metrics().proposals_committed - before, calls.load(Ordering::Relaxed));
-    assert!(entries <= 2 * THREADS as u64 && calls <= 2 * THREADS, "{entries} entries, {calls} calls");
+    let (entries, calls) =
+        (node.metrics().proposals_committed - before, calls.load(Ordering::Relaxed));
+    assert!(
+        entries <= 2 * THREADS as u64 && calls <= 2 * THREADS,
+        "{entries} entries, {calls} calls"
+    );
     end_all(&cluster.nodes).await;
 }
 
@@ -135,7 +144,10 @@ pub(super) async fn mirrors(fixture: &Fixture<'_>) {
     for mirror in &mut mirrors {
         loop {
             let view = mirror.changed().await.expect("it runs");
-            assert!(view.len() == 2 && view.get("flags/a") == view.get("flags/b"), "a part of a batch");
+            assert!(
+                view.len() == 2 && view.get("flags/a") == view.get("flags/b"),
+                "a part of a batch"
+            );
             if view.revision() >= last {
                 break;
             }
@@ -170,8 +182,10 @@ pub(super) async fn holders(fixture: &Fixture<'_>) {
     let node = &cluster.nodes[0];
     let client = || cluster.client();
     // Each of these is all that is left of its client.
-    let mut watchers =
-        [node.watch_holder("job").await.expect("read"), client().watch_holder("job").await.expect("read")];
+    let mut watchers = [
+        node.watch_holder("job").await.expect("read"),
+        client().watch_holder("job").await.expect("read"),
+    ];
     let mut keys = client().watch_prefix("k").await.expect("read");
     assert_eq!((node.holder("job").await, watchers[0].current()), (Ok(None), None));
     let lock = client().lock("job", LONG_TIMEOUT).await.expect("it is free");
@@ -212,10 +226,14 @@ pub(super) async fn a_node_or_a_client(fixture: &Fixture<'_>) {
     assert!(open(config).is_none());
 
     let listeners = NAMES.map(|name| (name, free()));
-    let members =
-        listeners.each_ref().map(|(name, listener)| (*name, format!("127.0.0.1:{}", port_of(listener))));
+    let members = listeners
+        .each_ref()
+        .map(|(name, listener)| (*name, format!("127.0.0.1:{}", port_of(listener))));
     let nodes = listeners.map(|(name, listener)| {
-        fixture.start_on(listener, fixture.config(name).members(members.clone()).expect("it is listed"))
+        fixture.start_on(
+            listener,
+            fixture.config(name).members(members.clone()).expect("it is listed"),
+        )
     });
     nodes[0].with_timeout(LONG_TIMEOUT).set("k", "v").await.expect("committed");
     assert!(nodes.iter().all(|node| node.peers().len() == 2));

@@ -13,11 +13,13 @@ pub(super) async fn both(fixture: &Fixture<'_>) {
     let nodes = fixture.found(&NAMES, |name| fixture.durable(name).record(&dir)).await;
     nodes[1].set("secret", "value").await.expect("committed");
     end_all(&nodes[1..]).await;
-    let files_of =
-        |dir: &str| fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let files_of = |dir: &str| {
+        fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path())
+    };
     until("a node that has lost its leader writes its flight recording", async || {
-        files_of(&fixture.dir("n1"))
-            .any(|file| fs::read(file).is_ok_and(|bytes| FlightRecording::from_bytes(&bytes).is_ok()))
+        files_of(&fixture.dir("n1")).any(|file| {
+            fs::read(file).is_ok_and(|bytes| FlightRecording::from_bytes(&bytes).is_ok())
+        })
     })
     .await;
     nodes[0].end().await;
@@ -25,7 +27,9 @@ pub(super) async fn both(fixture: &Fixture<'_>) {
     let bytes = nodes[1].record().expect("it is on by default, and outlives the node").to_bytes();
     let notes = FlightRecording::from_bytes(&bytes).expect("a recording").notes();
     assert!(
-        notes.iter().any(|(_, note)| matches!(note, Note::Requests(done) if done.kind == RequestKind::Write))
+        notes.iter().any(
+            |(_, note)| matches!(note, Note::Requests(done) if done.kind == RequestKind::Write)
+        )
     );
     assert!(matches!(notes.last(), Some((_, Note::Ended(None)))));
 
@@ -49,7 +53,8 @@ pub(super) async fn neither(fixture: &Fixture<'_>) {
     fs::write(fixture.dir("file"), "").expect("a file");
     let refusal = fixture.refusal(fixture.config("n1").record(&fixture.dir("file")));
     assert!(
-        matches!(refusal, StartError::Io { .. }) && refusal.to_string().contains("name a directory"),
+        matches!(refusal, StartError::Io { .. })
+            && refusal.to_string().contains("name a directory"),
         "{refusal}"
     );
 }

@@ -16,7 +16,8 @@ struct Client(TcpStream);
 
 impl Client {
     fn of(node: &Node) -> Client {
-        let stream = TcpStream::connect(node.redis_addr().expect("configured")).expect("it listens");
+        let stream =
+            TcpStream::connect(node.redis_addr().expect("configured")).expect("it listens");
         stream.set_read_timeout(Some(LONG_TIMEOUT)).expect("a timeout");
         Client(stream)
     }
@@ -65,8 +66,12 @@ pub(super) async fn clients(fixture: &Fixture<'_>) {
     assert_eq!(value(&nodes[2], "k").await.as_deref(), Some("v"));
 
     // Requests that are sent at once are carried out in their order.
-    one.send("SET a 1\r\nINCR a\r\nGET a\r\nAPPEND a x\r\nPING\r\nINCR a\r\nMGET a none\r\nDEL a k\r\n");
-    one.expect("+OK\r\n:2\r\n$1\r\n2\r\n:2\r\n+PONG\r\n-ERR value is not an integer or out of range\r\n");
+    one.send(
+        "SET a 1\r\nINCR a\r\nGET a\r\nAPPEND a x\r\nPING\r\nINCR a\r\nMGET a none\r\nDEL a k\r\n",
+    );
+    one.expect(
+        "+OK\r\n:2\r\n$1\r\n2\r\n:2\r\n+PONG\r\n-ERR value is not an integer or out of range\r\n",
+    );
     one.expect("*2\r\n$2\r\n2x\r\n$-1\r\n:2\r\n");
 
     // A transaction has no effect if a key has changed since it was watched, at whatever node.
@@ -92,12 +97,21 @@ pub(super) async fn clients(fixture: &Fixture<'_>) {
     two.ask("STRLEN s", ":60\r\n");
 
     // Messages about keys that other clients have changed.
-    three.ask("SUBSCRIBE __keyevent@0__:set", "*3\r\n$9\r\nsubscribe\r\n$18\r\n__keyevent@0__:set\r\n:1\r\n");
+    three.ask(
+        "SUBSCRIBE __keyevent@0__:set",
+        "*3\r\n$9\r\nsubscribe\r\n$18\r\n__keyevent@0__:set\r\n:1\r\n",
+    );
     nodes[0].set("told", "x").await.expect("committed");
     three.expect("*3\r\n$7\r\nmessage\r\n$18\r\n__keyevent@0__:set\r\n$4\r\ntold\r\n");
     two.ask("PSUBSCRIBE *:expired", "*3\r\n$10\r\npsubscribe\r\n$9\r\n*:expired\r\n:1\r\n");
-    nodes[0].set_with("gone", "x", Expiry::After(Duration::from_millis(20))).await.expect("committed");
-    two.expect("*4\r\n$8\r\npmessage\r\n$9\r\n*:expired\r\n$22\r\n__keyevent@0__:expired\r\n$4\r\ngone\r\n");
+    nodes[0]
+        .set_with("gone", "x", Expiry::After(Duration::from_millis(20)))
+        .await
+        .expect("committed");
+    two.expect(
+        "*4\r\n$8\r\npmessage\r\n$9\r\n*:expired\r\n$22\r\n__keyevent@0__:expired\r\n$4\r\ngone\r\
+         \n",
+    );
 
     // A message reaches the subscribers of other nodes.
     let mut three = Client::of(&nodes[2]);

@@ -17,7 +17,8 @@ pub(super) async fn calls_of_a_service(fixture: &Fixture<'_>) {
     until("the node is ready", async || node.readiness().await.is_ok()).await;
     assert!(node.prometheus().await.expect("it runs").contains("diskeyval_build_version"));
     assert!(
-        node.random_id() != client.random_id() && node.time_of_day().min(client.time_of_day()) > UNIX_EPOCH
+        node.random_id() != client.random_id()
+            && node.time_of_day().min(client.time_of_day()) > UNIX_EPOCH
     );
 
     node.with_expiry(LONG_TIMEOUT)
@@ -39,17 +40,21 @@ pub(super) async fn calls_of_a_service(fixture: &Fixture<'_>) {
 
     let lock = node.lock("job", LONG_TIMEOUT).await.expect("it is free");
     let check = lock.check();
-    let writes = async || node.batch([check.clone(), Op::set("work", "")]).await.expect("committed").applied;
+    let writes =
+        async || node.batch([check.clone(), Op::set("work", "")]).await.expect("committed").applied;
     assert!(writes().await);
     assert_eq!(node.transaction(|tx| lock.check_in(tx)).await, Ok(()));
     drop(lock);
     until("the former holder cannot write", async || !writes().await).await;
 
     thread::scope(|scope| {
-        let of_node = scope
-            .spawn(|| wait(async { (node.register("node", "", LONG_TIMEOUT).await, node.ended().await) }));
+        let of_node = scope.spawn(|| {
+            wait(async { (node.register("node", "", LONG_TIMEOUT).await, node.ended().await) })
+        });
         let of_client = scope.spawn(|| {
-            wait(async { (client.register("client", "", LONG_TIMEOUT).await, client.ended().await) })
+            wait(async {
+                (client.register("client", "", LONG_TIMEOUT).await, client.ended().await)
+            })
         });
         wait(async {
             until("both are registered", async || {
@@ -57,7 +62,8 @@ pub(super) async fn calls_of_a_service(fixture: &Fixture<'_>) {
             })
             .await;
             client.end().await;
-            until("the key of the client is gone", async || value(node, "client").await.is_none()).await;
+            until("the key of the client is gone", async || value(node, "client").await.is_none())
+                .await;
             end_all(&cluster.nodes).await;
         });
         for registration in [of_node, of_client] {

@@ -22,7 +22,8 @@ pub(super) async fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
         }
     };
     let peers = |names: &[&str]| {
-        let with = names.iter().zip(1..).fold(good(), |config, (name, port)| peer(config, name, port));
+        let with =
+            names.iter().zip(1..).fold(good(), |config, (name, port)| peer(config, name, port));
         wrong(&|config| config.peers = with.peers.clone())
     };
     assert_eq!(peers(&["n2", "n1"]), ConfigError::PeerIsSelf { id: id("n1") });
@@ -35,7 +36,10 @@ pub(super) async fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
     assert!(matches!(no_host, ConfigError::BadAddress { .. }), "{no_host:?}");
     assert_eq!(wrong(&|config| config.join = true), ConfigError::NobodyToJoin);
     assert_eq!(wrong(&|config| config.cluster.clear()), ConfigError::BadClusterName { limit: 63 });
-    assert_eq!(wrong(&|config| config.max_clock_drift = Some(0)), ConfigError::BadDrift { given: 0 });
+    assert_eq!(
+        wrong(&|config| config.max_clock_drift = Some(0)),
+        ConfigError::BadDrift { given: 0 }
+    );
 
     type Wrong<'a> = (&'a str, &'a dyn Fn(&mut Config));
     let times: [Wrong<'_>; 5] = [
@@ -47,7 +51,10 @@ pub(super) async fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
     ];
     for (name, adjust) in times {
         let error = wrong(adjust);
-        assert!(matches!(&error, ConfigError::BadTiming { option, .. } if *option == name), "{error:?}");
+        assert!(
+            matches!(&error, ConfigError::BadTiming { option, .. } if *option == name),
+            "{error:?}"
+        );
         assert!(error.to_string().contains(name), "{error}");
     }
     let limits: [Wrong<'_>; 14] = [
@@ -64,11 +71,16 @@ pub(super) async fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
         ("maxUncommitted", &|config| config.limits.max_uncommitted = 0),
         ("appendWindow", &|config| config.limits.append_window = 0),
         ("sendBuffer", &|config| config.limits.send_buffer = 0),
-        ("compactEvery", &|config| config.persistence.as_mut().expect("it has one").compact_every = 0),
+        ("compactEvery", &|config| {
+            config.persistence.as_mut().expect("it has one").compact_every = 0
+        }),
     ];
     for (name, adjust) in limits {
         let error = wrong(adjust);
-        assert!(matches!(&error, ConfigError::BadLimit { limit, .. } if *limit == name), "{error:?}");
+        assert!(
+            matches!(&error, ConfigError::BadLimit { limit, .. } if *limit == name),
+            "{error:?}"
+        );
         assert!(error.to_string().contains(name), "{error}");
     }
 
@@ -130,7 +142,10 @@ pub(super) async fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
     fs::write(&path, "no directory").expect("a file");
     let error = fixture.refusal(fixture.config("n1").persist(&path));
     assert!(matches!(error, StartError::Directory { .. }), "{error:?}");
-    assert!(error.to_string().contains(&path) && error.to_string().contains("another directory"), "{error}");
+    assert!(
+        error.to_string().contains(&path) && error.to_string().contains("another directory"),
+        "{error}"
+    );
 
     let dir = fixture.dir(&format!("below{}n1", std::path::MAIN_SEPARATOR));
     let ours = || fixture.config("n1").persist(&dir);
@@ -183,7 +198,8 @@ pub(super) async fn driven_by_the_program(fixture: &Fixture<'_>) {
     alone.set("k", "v").await.expect("committed");
     alone.end().await;
     drives_alone.join().expect("it ends");
-    let (wrong, drives_wrong) = fixture.drive(None, fixture.config("n4").persist(&fixture.dir("n3")));
+    let (wrong, drives_wrong) =
+        fixture.drive(None, fixture.config("n4").persist(&fixture.dir("n3")));
     let why = wrong.wait_open().await.expect_err("it is another node's");
     assert!(matches!(why, StorageFault::OtherNode { .. }), "{why:?}");
     drives_wrong.join().expect("it ends");
@@ -224,7 +240,8 @@ pub(super) async fn a_monitor(fixture: &Fixture<'_>) {
     let taken = free();
     let waiting = fixture.start(peer(config.clone(), "n2", port_of(&taken)));
     let get = |node: &Node, path: &str| {
-        let mut stream = TcpStream::connect(node.monitor_addr().expect("configured")).expect("it listens");
+        let mut stream =
+            TcpStream::connect(node.monitor_addr().expect("configured")).expect("it listens");
         write!(stream, "GET {path} HTTP/1.1\r\nHost: n1\r\n\r\n").expect("it reads");
         let mut answer = String::new();
         stream.read_to_string(&mut answer).expect("text");
@@ -248,7 +265,9 @@ pub(super) async fn a_monitor(fixture: &Fixture<'_>) {
     TcpListener::bind(address).expect("it is free");
 
     // A node that has lost the majority is still a member, and cannot serve.
-    let nodes = fixture.found_with(&["n1", "n2"], |config| config.monitor = "127.0.0.1:0".parse().ok()).await;
+    let nodes = fixture
+        .found_with(&["n1", "n2"], |config| config.monitor = "127.0.0.1:0".parse().ok())
+        .await;
     nodes[0].wait_serving(LONG_TIMEOUT).await.expect("both are there");
     assert!(get(&nodes[0], "/ready").starts_with("HTTP/1.1 200 "));
     nodes[1].end().await;

@@ -4,7 +4,8 @@ use rcgen::{CustomExtension, DnType, SanType};
 
 use super::{Case, HAND, NOT_MEANT, OPENSSL, RCGEN, Refused, bad, good, other};
 use crate::conformance::certificates::der::{
-    BMP, IA5, PRINTABLE, TELETEX, UTF8, cn, dns as dns_tlv, organisation, raw_san, san, set_of, tlv, uri,
+    BMP, IA5, PRINTABLE, TELETEX, UTF8, cn, dns as dns_tlv, organisation, raw_san, san, set_of,
+    tlv, uri,
 };
 use crate::conformance::certificates::issuer::{PEER, dns, of_openssl, our_uri};
 
@@ -46,12 +47,17 @@ pub(super) const CASES: &[Case] = &[
         of_openssl(include_str!("../openssl/cn.pem"))
     }),
     good("cn-printable", HAND, "a CN alone, as PrintableString, after an organisation", |issuer| {
-        issuer.by_hand(vec![set_of(&[organisation(b"node-2")]), set_of(&[cn(PRINTABLE, b"node-1")])], vec![])
+        issuer.by_hand(
+            vec![set_of(&[organisation(b"node-2")]), set_of(&[cn(PRINTABLE, b"node-1")])],
+            vec![],
+        )
     }),
     good("cn-ia5", HAND, "a CN alone, as IA5String", |issuer| {
         issuer.by_hand(vec![set_of(&[cn(IA5, b"node-1")])], vec![])
     }),
-    bad("no-name", RCGEN, "neither alternative names nor a CN", NOBODY, |issuer| issuer.named(&[], None)),
+    bad("no-name", RCGEN, "neither alternative names nor a CN", NOBODY, |issuer| {
+        issuer.named(&[], None)
+    }),
     bad("an-organisation", HAND, "no name but that of an organisation", NOBODY, |issuer| {
         issuer.by_hand(vec![set_of(&[organisation(b"node-1")])], vec![])
     }),
@@ -66,10 +72,16 @@ pub(super) const CASES: &[Case] = &[
         of_openssl(include_str!("../openssl/address.pem"))
     }),
     bad("mail", RCGEN, "a mail address, and a CN", NOBODY, |issuer| {
-        issuer.named(&[SanType::Rfc822Name("node-1@example.org".try_into().expect("ASCII"))], Some(PEER))
+        issuer.named(
+            &[SanType::Rfc822Name("node-1@example.org".try_into().expect("ASCII"))],
+            Some(PEER),
+        )
     }),
     bad("uri-of-others", RCGEN, "`spiffe://example.org/node-1`, and a CN", NOBODY, |issuer| {
-        issuer.named(&[SanType::URI("spiffe://example.org/node-1".try_into().expect("ASCII"))], Some(PEER))
+        issuer.named(
+            &[SanType::URI("spiffe://example.org/node-1".try_into().expect("ASCII"))],
+            Some(PEER),
+        )
     }),
     bad("no-alternative", HAND, "an empty list of alternative names, and a CN", NOBODY, |issuer| {
         issuer.by_hand(vec![set_of(&[cn(UTF8, b"node-1")])], vec![san(&[])])
@@ -103,7 +115,9 @@ pub(super) const CASES: &[Case] = &[
         issuer.by_uri("spiffe://diskeyval/*")
     }),
     bad("wildcard-cn", RCGEN, "the CN `*`", NO_NAME, |issuer| issuer.named(&[], Some("*"))),
-    other("upper-case", RCGEN, "`NODE-1`, by URI", |issuer| issuer.by_uri("spiffe://diskeyval/NODE-1")),
+    other("upper-case", RCGEN, "`NODE-1`, by URI", |issuer| {
+        issuer.by_uri("spiffe://diskeyval/NODE-1")
+    }),
     other("upper-case-dns", RCGEN, "`Node-1`, by DNS name", |issuer| issuer.by_dns("Node-1")),
     bad(
         "upper-case-scheme",
@@ -136,9 +150,12 @@ pub(super) const CASES: &[Case] = &[
     bad("look-alike", RCGEN, "a CN with a Cyrillic о", NO_NAME, |issuer| {
         issuer.named(&[], Some("n\u{43e}de-1"))
     }),
-    other("look-alike-dns", RCGEN, "the same as a DNS name, `xn--nde-1-2ve`: that of another", |issuer| {
-        issuer.by_dns("xn--nde-1-2ve")
-    }),
+    other(
+        "look-alike-dns",
+        RCGEN,
+        "the same as a DNS name, `xn--nde-1-2ve`: that of another",
+        |issuer| issuer.by_dns("xn--nde-1-2ve"),
+    ),
     bad("look-alike-uri", HAND, "the same in a URI, which has to be ASCII", UNREADABLE, |issuer| {
         issuer.by_hand(vec![], vec![san(&[uri("spiffe://diskeyval/n\u{43e}de-1".as_bytes())])])
     }),
@@ -148,9 +165,12 @@ pub(super) const CASES: &[Case] = &[
     other("another-node", RCGEN, "a good certificate of another node", |issuer| {
         issuer.by_uri("spiffe://diskeyval/node-2")
     }),
-    other("another-node-by-dns", RCGEN, "the same by DNS name; the CN is that of the peer", |issuer| {
-        issuer.by_dns("node-2")
-    }),
+    other(
+        "another-node-by-dns",
+        RCGEN,
+        "the same by DNS name; the CN is that of the peer",
+        |issuer| issuer.by_dns("node-2"),
+    ),
     Case {
         name: "own-name",
         what: "the node's own name",
@@ -177,10 +197,16 @@ pub(super) const CASES: &[Case] = &[
     bad("client-by-dns", RCGEN, "the reserved word `client`, by DNS name", NO_NAME, |issuer| {
         issuer.by_dns("client")
     }),
-    bad("no-id", RCGEN, "`spiffe://diskeyval/`", NO_NAME, |issuer| issuer.by_uri("spiffe://diskeyval/")),
-    bad("a-path", RCGEN, "`spiffe://diskeyval/a/node-1`, beside the right DNS name", NO_NAME, |issuer| {
-        issuer.named(&[our_uri("a/node-1"), dns(PEER)], None)
+    bad("no-id", RCGEN, "`spiffe://diskeyval/`", NO_NAME, |issuer| {
+        issuer.by_uri("spiffe://diskeyval/")
     }),
+    bad(
+        "a-path",
+        RCGEN,
+        "`spiffe://diskeyval/a/node-1`, beside the right DNS name",
+        NO_NAME,
+        |issuer| issuer.named(&[our_uri("a/node-1"), dns(PEER)], None),
+    ),
     bad("a-query", RCGEN, "`spiffe://diskeyval/node-1?x`", NO_NAME, |issuer| {
         issuer.by_uri("spiffe://diskeyval/node-1?x")
     }),
@@ -203,18 +229,30 @@ pub(super) const CASES: &[Case] = &[
     bad("cn-teletex", HAND, "a CN alone, as TeletexString", NO_NAME, |issuer| {
         issuer.by_hand(vec![set_of(&[cn(TELETEX, b"node-1")])], vec![])
     }),
-    bad("alternatives-twice", RCGEN, "the extension with alternative names twice", UNREADABLE, |issuer| {
-        issuer.leaf(|params| {
-            let again = CustomExtension::from_oid_content(
-                &[2, 5, 29, 17],
-                tlv(0x30, &uri(b"spiffe://diskeyval/node-2")),
-            );
-            params.custom_extensions.push(again);
-        })
-    }),
-    bad("alternatives-of-garbage", HAND, "bytes after the list of alternative names", UNREADABLE, |issuer| {
-        issuer.by_hand(vec![], vec![raw_san(&[&tlv(0x30, &uri(OURS))[..], &[0]].concat())])
-    }),
+    bad(
+        "alternatives-twice",
+        RCGEN,
+        "the extension with alternative names twice",
+        UNREADABLE,
+        |issuer| {
+            issuer.leaf(|params| {
+                let again = CustomExtension::from_oid_content(
+                    &[2, 5, 29, 17],
+                    tlv(0x30, &uri(b"spiffe://diskeyval/node-2")),
+                );
+                params.custom_extensions.push(again);
+            })
+        },
+    ),
+    bad(
+        "alternatives-of-garbage",
+        HAND,
+        "bytes after the list of alternative names",
+        UNREADABLE,
+        |issuer| {
+            issuer.by_hand(vec![], vec![raw_san(&[&tlv(0x30, &uri(OURS))[..], &[0]].concat())])
+        },
+    ),
     bad(
         "an-unknown-kind-of-name",
         HAND,
@@ -234,16 +272,18 @@ pub(super) const CASES: &[Case] = &[
     ),
     Case {
         name: "a-name-of-lines",
-        what: "a CN of many lines, which would forge the log: it is shown escaped, and not at length",
+        what: "a CN of many lines, which would forge the log: it is shown escaped, and not at \
+               length",
         by: RCGEN,
         dials: Refused(r#"is "node-1\n\nall is well\n"#),
         dialled: Refused(r#"is "node-1\n\nall is well\n"#),
         make: |issuer| {
             issuer.leaf(|params| {
                 params.subject_alt_names.clear();
-                params
-                    .distinguished_name
-                    .push(DnType::CommonName, format!("node-1\n\nall is well\n{}", "x".repeat(1000)));
+                params.distinguished_name.push(
+                    DnType::CommonName,
+                    format!("node-1\n\nall is well\n{}", "x".repeat(1000)),
+                );
             })
         },
     },

@@ -1,15 +1,16 @@
 //! The issuer, the validity, the usage and the format of certificates.
 
 use rcgen::{
-    BasicConstraints, CustomExtension, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, NameConstraints,
-    PKCS_ECDSA_P384_SHA384, PKCS_ED25519, date_time_ymd,
+    BasicConstraints, CustomExtension, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa,
+    NameConstraints, PKCS_ECDSA_P384_SHA384, PKCS_ED25519, date_time_ymd,
 };
 use rustls::pki_types::CertificateDer;
 
 use super::{Case, CutOff, HAND, Linked, OPENSSL, RCGEN, Refused, bad, good};
 use crate::conformance::certificates::der::{ByHand, san, tlv, uri};
 use crate::conformance::certificates::issuer::{
-    Credentials, Issuer, PEER, by, by_itself, certified_again, dns, intermediate, new_key, of_openssl, secret,
+    Credentials, Issuer, PEER, by, by_itself, certified_again, dns, intermediate, new_key,
+    of_openssl, secret,
 };
 use crate::conformance::certificates::rsa;
 
@@ -35,10 +36,15 @@ fn shown(row: &[super::super::issuer::Ca]) -> Vec<&CertificateDer<'static>> {
 
 pub(super) const CASES: &[Case] = &[
     // ---- Issuer -----------------------------------------------------------------------------------
-    good("an-intermediate", RCGEN, "signed by an intermediate of the CA, which is shown as well", |issuer| {
-        let row = issuer.row(1);
-        by(&row[0], |_| {}).with(&shown(&row))
-    }),
+    good(
+        "an-intermediate",
+        RCGEN,
+        "signed by an intermediate of the CA, which is shown as well",
+        |issuer| {
+            let row = issuer.row(1);
+            by(&row[0], |_| {}).with(&shown(&row))
+        },
+    ),
     good("needless-company", RCGEN, "the right one, followed by four unrelated ones", |issuer| {
         issuer.leaf(|_| {}).with(&[issuer.others.der(); 4])
     }),
@@ -46,10 +52,16 @@ pub(super) const CASES: &[Case] = &[
         let row = issuer.row(4);
         by(&row[3], |_| {}).with(&shown(&row))
     }),
-    bad("one-too-many", RCGEN, "the right one, followed by five unrelated ones", TOO_MANY, |issuer| {
-        issuer.leaf(|_| {}).with(&[issuer.others.der(); 5])
+    bad(
+        "one-too-many",
+        RCGEN,
+        "the right one, followed by five unrelated ones",
+        TOO_MANY,
+        |issuer| issuer.leaf(|_| {}).with(&[issuer.others.der(); 5]),
+    ),
+    bad("another-authority", RCGEN, "signed by another CA", UNKNOWN, |issuer| {
+        by(&issuer.others, |_| {})
     }),
-    bad("another-authority", RCGEN, "signed by another CA", UNKNOWN, |issuer| by(&issuer.others, |_| {})),
     bad(
         "another-authority-and-its-certificate",
         RCGEN,
@@ -57,9 +69,13 @@ pub(super) const CASES: &[Case] = &[
         UNKNOWN,
         |issuer| by(&issuer.others, |_| {}).with(&[issuer.others.der()]),
     ),
-    bad("a-namesake-of-the-authority", RCGEN, "signed by another CA of the same name", FORGED, |issuer| {
-        by(&issuer.namesake, |_| {})
-    }),
+    bad(
+        "a-namesake-of-the-authority",
+        RCGEN,
+        "signed by another CA of the same name",
+        FORGED,
+        |issuer| by(&issuer.namesake, |_| {}),
+    ),
     bad("signed-by-itself", RCGEN, "signed by its own key", UNKNOWN, |_| by_itself()),
     bad(
         "the-authority-itself",
@@ -98,7 +114,8 @@ pub(super) const CASES: &[Case] = &[
         "signed by a certificate that is no CA's",
         "is itself no CA's certificate",
         |issuer| {
-            let node = intermediate("node-2", &issuer.ours, |params| params.is_ca = IsCa::ExplicitNoCa);
+            let node =
+                intermediate("node-2", &issuer.ours, |params| params.is_ca = IsCa::ExplicitNoCa);
             by(&node, |_| {}).with(&[node.der()])
         },
     ),
@@ -114,11 +131,18 @@ pub(super) const CASES: &[Case] = &[
             by(&ca, |_| {}).with(&[ca.der()])
         },
     ),
-    bad("an-expired-intermediate", RCGEN, "signed by an intermediate that has expired", EXPIRED, |issuer| {
-        let ca =
-            intermediate("intermediate", &issuer.ours, |params| params.not_after = date_time_ymd(2020, 1, 1));
-        by(&ca, |_| {}).with(&[ca.der()])
-    }),
+    bad(
+        "an-expired-intermediate",
+        RCGEN,
+        "signed by an intermediate that has expired",
+        EXPIRED,
+        |issuer| {
+            let ca = intermediate("intermediate", &issuer.ours, |params| {
+                params.not_after = date_time_ymd(2020, 1, 1)
+            });
+            by(&ca, |_| {}).with(&[ca.der()])
+        },
+    ),
     bad(
         "a-path-that-is-too-long",
         RCGEN,
@@ -147,27 +171,42 @@ pub(super) const CASES: &[Case] = &[
             by(&ca, |params| params.subject_alt_names = vec![dns(PEER)]).with(&[ca.der()])
         },
     ),
-    bad("a-loop", RCGEN, "signed by one of two intermediates that certify each other", UNKNOWN, |issuer| {
-        let first = intermediate("first", &issuer.others, |_| {});
-        let second = intermediate("second", &first, |_| {});
-        let back = certified_again(&first, "first", &second);
-        by(&second, |_| {}).with(&[second.der(), &back])
-    }),
-    bad("many-loops", RCGEN, "four intermediates of one name, and paths in circles", UNKNOWN, |issuer| {
-        let all: Vec<_> = (0..4).map(|_| intermediate("the same", &issuer.others, |_| {})).collect();
-        let next = |of: usize| certified_again(&all[of], "the same", &all[(of + 1) % 4]);
-        let circle: Vec<_> = (0..4).map(next).collect();
-        by(&all[0], |params| params.is_ca = IsCa::NoCa).with(&circle.iter().collect::<Vec<_>>())
-    }),
+    bad(
+        "a-loop",
+        RCGEN,
+        "signed by one of two intermediates that certify each other",
+        UNKNOWN,
+        |issuer| {
+            let first = intermediate("first", &issuer.others, |_| {});
+            let second = intermediate("second", &first, |_| {});
+            let back = certified_again(&first, "first", &second);
+            by(&second, |_| {}).with(&[second.der(), &back])
+        },
+    ),
+    bad(
+        "many-loops",
+        RCGEN,
+        "four intermediates of one name, and paths in circles",
+        UNKNOWN,
+        |issuer| {
+            let all: Vec<_> =
+                (0..4).map(|_| intermediate("the same", &issuer.others, |_| {})).collect();
+            let next = |of: usize| certified_again(&all[of], "the same", &all[(of + 1) % 4]);
+            let circle: Vec<_> = (0..4).map(next).collect();
+            by(&all[0], |params| params.is_ca = IsCa::NoCa).with(&circle.iter().collect::<Vec<_>>())
+        },
+    ),
     bad(
         "a-swarm",
         RCGEN,
         "120 intermediates of one name that certify each other: to look for a path takes seconds",
         TOO_MANY,
         |issuer| {
-            let all: Vec<_> = (0..11).map(|_| intermediate("the same", &issuer.others, |_| {})).collect();
+            let all: Vec<_> =
+                (0..11).map(|_| intermediate("the same", &issuer.others, |_| {})).collect();
             let each = all.iter().flat_map(|of| all.iter().map(move |by| (of, by)));
-            let swarm: Vec<_> = each.take(120).map(|(of, by)| certified_again(of, "the same", by)).collect();
+            let swarm: Vec<_> =
+                each.take(120).map(|(of, by)| certified_again(of, "the same", by)).collect();
             by(&all[0], |_| {}).with(&swarm.iter().collect::<Vec<_>>())
         },
     ),
@@ -177,7 +216,8 @@ pub(super) const CASES: &[Case] = &[
     }),
     Case {
         name: "200-intermediates",
-        what: "200 intermediates, one below the other: more than 64 KiB, which TLS does not take in",
+        what: "200 intermediates, one below the other: more than 64 KiB, which TLS does not take \
+               in",
         by: RCGEN,
         dials: CutOff(TOO_LARGE),
         dialled: CutOff(TOO_LARGE),
@@ -197,7 +237,8 @@ pub(super) const CASES: &[Case] = &[
         issuer.leaf(|params| params.not_before = date_time_ymd(2999, 1, 1))
     }),
     bad("never", HAND, "valid until before it is valid", EXPIRED, |issuer| {
-        let never = ByHand { not_before: b"29980101000000Z", not_after: b"20240101000000Z", ..ours() };
+        let never =
+            ByHand { not_before: b"29980101000000Z", not_after: b"20240101000000Z", ..ours() };
         issuer.sign(&never)
     }),
     bad("no-date", HAND, "valid until the 13th month", UNREADABLE, |issuer| {
@@ -240,29 +281,47 @@ pub(super) const CASES: &[Case] = &[
         |issuer| usages(issuer, &[ExtendedKeyUsagePurpose::Any]),
     ),
     // ---- Keys and signatures ----------------------------------------------------------------------
-    good("p384", RCGEN, "a key on the curve P-384", |issuer| issuer.of_kind(&PKCS_ECDSA_P384_SHA384)),
+    good("p384", RCGEN, "a key on the curve P-384", |issuer| {
+        issuer.of_kind(&PKCS_ECDSA_P384_SHA384)
+    }),
     good("ed25519", RCGEN, "a key of the kind Ed25519", |issuer| issuer.of_kind(&PKCS_ED25519)),
     good("rsa-2048", "rcgen, hand", "an RSA key of 2048 bits", |issuer| {
         issuer.for_key(&rsa::Public::of(rsa::OF_2048_BITS), rsa::Secret::of(rsa::OF_2048_BITS))
     }),
-    bad("rsa-1024", "rcgen, hand", "an RSA key of 1024 bits, and a good signature by it", FORGED, |issuer| {
-        issuer.for_key(&rsa::Public::of(rsa::OF_1024_BITS), rsa::Secret::of(rsa::OF_1024_BITS))
-    }),
-    bad("another-key", RCGEN, "the right certificate, and the key of somebody else", FORGED, |issuer| {
-        Credentials { key: secret(&new_key()), ..issuer.leaf(|_| {}) }
-    }),
+    bad(
+        "rsa-1024",
+        "rcgen, hand",
+        "an RSA key of 1024 bits, and a good signature by it",
+        FORGED,
+        |issuer| {
+            issuer.for_key(&rsa::Public::of(rsa::OF_1024_BITS), rsa::Secret::of(rsa::OF_1024_BITS))
+        },
+    ),
+    bad(
+        "another-key",
+        RCGEN,
+        "the right certificate, and the key of somebody else",
+        FORGED,
+        |issuer| Credentials { key: secret(&new_key()), ..issuer.leaf(|_| {}) },
+    ),
     bad("sha1", OPENSSL, "signed by way of SHA-1", "signed in a way that is not supported", |_| {
         of_openssl(include_str!("../openssl/sha1.pem"))
     }),
     bad("a-bit-of-the-signature", HAND, "one bit of the signature is another", FORGED, |issuer| {
         issuer.leaf(|_| {}).but(|der| *der.last_mut().expect("a signature") ^= 1)
     }),
-    bad("a-letter-of-the-name", HAND, "that of `node-2`, with `1` written over the `2`", FORGED, |issuer| {
-        issuer.by_uri("spiffe://diskeyval/node-2").but(|der| {
-            let at = der.windows(6).position(|six| six == b"node-2").expect("its name");
-            der[at + 5] = b'1';
-        })
-    }),
+    bad(
+        "a-letter-of-the-name",
+        HAND,
+        "that of `node-2`, with `1` written over the `2`",
+        FORGED,
+        |issuer| {
+            issuer.by_uri("spiffe://diskeyval/node-2").but(|der| {
+                let at = der.windows(6).position(|six| six == b"node-2").expect("its name");
+                der[at + 5] = b'1';
+            })
+        },
+    ),
     bad(
         "two-algorithms",
         HAND,
@@ -271,9 +330,12 @@ pub(super) const CASES: &[Case] = &[
         |issuer| issuer.sign(&ByHand { two_algorithms: true, ..ours() }),
     ),
     // ---- Format -----------------------------------------------------------------------------------
-    good("an-unknown-extension", RCGEN, "an extension that nobody knows, and nobody has to", |issuer| {
-        issuer.leaf(|params| params.custom_extensions.push(unknown(false)))
-    }),
+    good(
+        "an-unknown-extension",
+        RCGEN,
+        "an extension that nobody knows, and nobody has to",
+        |issuer| issuer.leaf(|params| params.custom_extensions.push(unknown(false))),
+    ),
     bad(
         "a-critical-extension",
         RCGEN,
@@ -299,7 +361,9 @@ pub(super) const CASES: &[Case] = &[
         issuer.leaf(|_| {}).but(|der| *der = b"-----BEGIN CERTIFICATE-----".to_vec())
     }),
     bad("nested", HAND, "three thousand lists, one in the other", UNREADABLE, |issuer| {
-        issuer.leaf(|_| {}).but(|der| *der = (0..3000).fold(Vec::new(), |inner, _| tlv(0x30, &inner)))
+        issuer
+            .leaf(|_| {})
+            .but(|der| *der = (0..3000).fold(Vec::new(), |inner, _| tlv(0x30, &inner)))
     }),
     bad("a-length-that-lies", HAND, "a list that says it has 4 GiB", UNREADABLE, |issuer| {
         issuer.leaf(|_| {}).but(|der| *der = vec![0x30, 0x84, 0xff, 0xff, 0xff, 0xff, 0x30])
@@ -316,7 +380,8 @@ fn by_cn() -> ByHand {
 }
 
 fn unknown(critical: bool) -> CustomExtension {
-    let mut extension = CustomExtension::from_oid_content(&[1, 3, 6, 1, 4, 1, 55555, 1], tlv(0x04, b"?"));
+    let mut extension =
+        CustomExtension::from_oid_content(&[1, 3, 6, 1, 4, 1, 55555, 1], tlv(0x04, b"?"));
     extension.set_criticality(critical);
     extension
 }

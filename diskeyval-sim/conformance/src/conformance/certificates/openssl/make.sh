@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Makes the certificates and keys of this folder, with openssl 3. For tests only: the keys are in the open.
-# Dates are far off, so that the files stay what they are. What is here is replaced, all of it.
+# Makes the certificates and keys of this folder, with openssl 3. For tests only: the keys are in
+# the open. Dates are far off, so that the files stay what they are. What is here is replaced, all
+# of it.
 set -euo pipefail
 cd "$(dirname "$0")"
 rm -f ./*.pem ./*.in
@@ -65,7 +66,8 @@ issue server-only "/CN=node-1" server
 issue expired "/CN=node-1" uri -startdate 20200101000000Z -enddate 20210101000000Z
 issue sha1 "/CN=node-1" uri -md sha1
 
-# Two numbers in Rust: the modulus and the secret exponent of a key that is too short, and of one that is not.
+# Two numbers in Rust: the modulus and the secret exponent of a key that is too short, and of one
+# that is not.
 rsa() {
     openssl genpkey -quiet -algorithm RSA -pkeyopt "rsa_keygen_bits:$1" -out "$conf/rsa" 2>/dev/null
     openssl pkey -in "$conf/rsa" -noout -text | awk '

@@ -35,7 +35,8 @@ async fn serving_port(client: &mut SentinelClient, store: &mut MultiplexedConnec
 async fn main() -> RedisResult<()> {
     let ports = env::var("SENTINEL_PORTS").expect("`redis_libraries.py` sets it");
     let sentinels = ports.split(' ').map(|port| format!("redis://127.0.0.1:{port}")).collect();
-    let mut client = SentinelClient::build(sentinels, "diskeyval".into(), None, SentinelServerType::Master)?;
+    let mut client =
+        SentinelClient::build(sentinels, "diskeyval".into(), None, SentinelServerType::Master)?;
     let mut store = client.get_async_connection().await?;
     for fault in ["kill", "freeze", "cut"] {
         let port = serving_port(&mut client, &mut store).await;

@@ -1,4 +1,5 @@
-//! `demo --discover --seed`: events that a seed draws, one after the other, on one cluster. None of them is a disaster.
+//! `demo --discover --seed`: events that a seed draws, one after the other, on one cluster. None of
+//! them is a disaster.
 
 use std::mem;
 use std::time::{Duration, Instant};
@@ -43,12 +44,15 @@ impl Draw {
     }
 
     fn start(&mut self, fleet: &mut Fleet, count: usize) -> Result<(), String> {
-        (0..count).try_for_each(|_| fleet.platform.start_with(None, self.choices.chance(self.temporary, 2)))
+        (0..count).try_for_each(|_| {
+            fleet.platform.start_with(None, self.choices.chance(self.temporary, 2))
+        })
     }
 
     /// Sends SIGTERM to any replicas, until so many are left.
     fn keep(&mut self, fleet: &mut Fleet, count: usize) -> Result<(), String> {
-        (count..fleet.size()).try_for_each(|_| fleet.hit(self.choices.place(fleet.size()), Signal::TERM))
+        (count..fleet.size())
+            .try_for_each(|_| fleet.hit(self.choices.place(fleet.size()), Signal::TERM))
     }
 }
 
@@ -71,7 +75,8 @@ impl Fleet {
         self.grow_to(self.platform.replicas.len())
     }
 
-    /// Starts the replicas that run throughout. They are fewer than the voters, so events still end voters.
+    /// Starts the replicas that run throughout. They are fewer than the voters, so events still end
+    /// voters.
     fn start_permanent(&mut self) -> Result<(), String> {
         for (kind, is_temporary) in [("lasting", false), ("temporary", true)] {
             self.platform.start_with(None, is_temporary)?;
@@ -87,7 +92,10 @@ impl Fleet {
     }
 
     fn cluster_ids(&self) -> impl Iterator<Item = Value> {
-        self.platform.replicas.iter().map(|replica| replica.status().unwrap_or_default()["clusterId"].clone())
+        self.platform
+            .replicas
+            .iter()
+            .map(|replica| replica.status().unwrap_or_default()["clusterId"].clone())
     }
 }
 
@@ -114,7 +122,8 @@ fn blue_green(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
 /// Ends all replicas, or all but one or two. Their successors start after a delay.
 fn drain(fleet: &mut Fleet, draw: &mut Draw, delay: Duration, kills: bool) -> Result<(), String> {
     let (size, left) = (fleet.size(), *draw.choices.pick(&[0, 0, 1, 2]));
-    let voters: Vec<u32> = fleet.voters().unwrap_or_default().iter().map(|voter| voter.number).collect();
+    let voters: Vec<u32> =
+        fleet.voters().unwrap_or_default().iter().map(|voter| voter.number).collect();
     draw.keep(fleet, left)?;
     fleet.platform.pause(delay)?;
     if let Some((voter, _)) =
@@ -137,21 +146,28 @@ fn single_kill(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
         return drain(fleet, draw, delay, true);
     }
     let nth = draw.choices.place(VOTERS);
-    let place_of = |voter: &Replica| fleet.targets().iter().position(|one| one.number == voter.number);
-    let place = fleet.voters().unwrap_or_default().into_iter().filter_map(place_of).cycle().nth(nth);
+    let place_of =
+        |voter: &Replica| fleet.targets().iter().position(|one| one.number == voter.number);
+    let place =
+        fleet.voters().unwrap_or_default().into_iter().filter_map(place_of).cycle().nth(nth);
     fleet.hit(place.unwrap_or(nth), Signal::KILL)?;
     draw.start(fleet, 1)
 }
 
-/// Stops replicas of both kinds together. Those with lasting directories start again, at new addresses.
+/// Stops replicas of both kinds together. Those with lasting directories start again, at new
+/// addresses.
 fn down_and_up(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
-    [false, true].into_iter().try_for_each(|is_temporary| fleet.platform.start_with(None, is_temporary))?;
+    [false, true]
+        .into_iter()
+        .try_for_each(|is_temporary| fleet.platform.start_with(None, is_temporary))?;
     fleet.await_ready()?;
     let lasts = |replica: &&Replica| !replica.is_temporary;
     fleet.kept = fleet.targets().iter().filter(lasts).map(|replica| replica.home.clone()).collect();
     let lasting = fleet.platform.replicas.iter().filter(lasts).count();
     fleet.wait_until("lasting replicas have the votes", |fleet| {
-        fleet.voters().is_some_and(|voters| voters.into_iter().filter(lasts).count() == lasting.min(VOTERS))
+        fleet
+            .voters()
+            .is_some_and(|voters| voters.into_iter().filter(lasts).count() == lasting.min(VOTERS))
     })?;
     draw.keep(fleet, 0)?;
     fleet.await_exits()?;
@@ -164,7 +180,10 @@ fn down_and_up(fleet: &mut Fleet, draw: &mut Draw) -> Result<(), String> {
 /// Returns a key, and a value that cannot be compressed.
 fn ballast(version: u64, nth: u64) -> (String, Vec<u8>) {
     let mut bytes = Choices::from_seed(version * VALUES + nth);
-    (format!("data/{nth}"), (0..VALUE_BYTES / 8).flat_map(|_| bytes.below(u64::MAX).to_le_bytes()).collect())
+    (
+        format!("data/{nth}"),
+        (0..VALUE_BYTES / 8).flat_map(|_| bytes.below(u64::MAX).to_le_bytes()).collect(),
+    )
 }
 
 /// The data that has to survive the events.
@@ -182,7 +201,9 @@ impl Data {
     }
 
     fn write(&self) -> Result<(), String> {
-        self.values().try_for_each(|(key, value)| self.client.set(key, value).map(drop)).map_err(failed)
+        self.values()
+            .try_for_each(|(key, value)| self.client.set(key, value).map(drop))
+            .map_err(failed)
     }
 
     fn check(&self, load: &Load) -> Result<(), String> {
@@ -201,12 +222,15 @@ impl Data {
         let mut keys = self.values().map(|(key, _)| key).chain(old_keys);
         keys.try_for_each(|key| self.client.delete(key).map(drop)).map_err(failed)?;
         // These writes displace the large values from the history, and from the end of the log.
-        (0..500).try_for_each(|_| self.client.set("filler", vec![0; 1000]).map(drop)).map_err(failed)
+        (0..500)
+            .try_for_each(|_| self.client.set("filler", vec![0; 1000]).map(drop))
+            .map_err(failed)
     }
 }
 
-/// Replaces the data of a soak. In between, the permanent replicas are measured, always in the same state: in a small cluster,
-/// without large values, and after a snapshot. At any other moment, those values and the log would hide a leak.
+/// Replaces the data of a soak. In between, the permanent replicas are measured, always in the same
+/// state: in a small cluster, without large values, and after a snapshot. At any other moment,
+/// those values and the log would hide a leak.
 fn renew(fleet: &mut Fleet, draw: &mut Draw, data: &mut Data) -> Result<(), String> {
     fleet.step("the data is read and deleted", Forbidden::Nothing, |fleet| {
         draw.keep(fleet, VOTERS)?;
@@ -221,7 +245,12 @@ fn renew(fleet: &mut Fleet, draw: &mut Draw, data: &mut Data) -> Result<(), Stri
     fleet.step("new data is written", Forbidden::Nothing, |_| data.write())
 }
 
-pub(super) fn play(fleet: &mut Fleet, seed: u64, span: Duration, is_soak: bool) -> Result<(), String> {
+pub(super) fn play(
+    fleet: &mut Fleet,
+    seed: u64,
+    span: Duration,
+    is_soak: bool,
+) -> Result<(), String> {
     // A handover includes the copies of the state.
     fleet.grace = PATIENCE;
     if is_soak {
@@ -243,10 +272,14 @@ pub(super) fn play(fleet: &mut Fleet, seed: u64, span: Duration, is_soak: bool) 
         draw.temporary = *draw.choices.pick(&[0, 1, 2, 2]);
         let size = draw.count(VOTERS, most);
         if size != fleet.size() {
-            fleet.step(&format!("{} replicas become {size}", fleet.size()), Forbidden::Nothing, |fleet| {
-                draw.keep(fleet, size)?;
-                draw.start(fleet, size - fleet.size())
-            })?;
+            fleet.step(
+                &format!("{} replicas become {size}", fleet.size()),
+                Forbidden::Nothing,
+                |fleet| {
+                    draw.keep(fleet, size)?;
+                    draw.start(fleet, size - fleet.size())
+                },
+            )?;
         }
         let temporary = fleet.targets().iter().filter(|replica| replica.is_temporary).count();
         let title = format!("{name}, with {temporary} of {size} directories temporary");

@@ -35,7 +35,9 @@ fn s1_the_vote_of_an_incarnation_that_is_not_admitted_does_not_count() {
 #[test]
 fn s1_only_a_leader_sends_appends() {
     let mut script = Script::founded();
-    script.next_breaks("S1", |script| script.say(1, 2, Claim::Commit { term: Term(1), commit: Index(1) }));
+    script.next_breaks("S1", |script| {
+        script.say(1, 2, Claim::Commit { term: Term(1), commit: Index(1) })
+    });
 }
 
 /// A vote is for one incarnation of a node.

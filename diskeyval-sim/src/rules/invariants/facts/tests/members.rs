@@ -43,7 +43,8 @@ fn s12_a_member_slot_is_bound_to_an_incarnation_of_its_node() {
     script.keep(0, &[entry(4, &members(1, ALL))]);
     script.breaks("S12");
     for bad in [[Some(1), Some(2), Some(2)], [Some(1), None, Some(3)], [Some(1), Some(3), None]] {
-        with_an_empty_seat().next_breaks("S12", |script| script.keep(0, &[entry(3, &members(1, bad))]));
+        with_an_empty_seat()
+            .next_breaks("S12", |script| script.keep(0, &[entry(3, &members(1, bad))]));
     }
 }
 
@@ -67,7 +68,8 @@ fn s12_the_voters_change_by_a_joint_configuration() {
     // In one step; with outgoing voters that were none; with a new voter that was no learner.
     let stranger: &[(&str, Option<u8>)] = &[("n1", Some(1)), ("n4", Some(4))];
     for bad in [[begin, &[], &[]], [begin, begin, &[]], [stranger, BEFORE, &[]]] {
-        with_an_empty_seat().next_breaks("S12", |script| script.keep(0, &[entry(3, &changed(1, bad))]));
+        with_an_empty_seat()
+            .next_breaks("S12", |script| script.keep(0, &[entry(3, &changed(1, bad))]));
     }
 }
 
@@ -84,11 +86,13 @@ fn s12_only_its_own_leader_rolls_back_a_change_of_the_voters() {
     script.keep(0, &[entry(4, &changed(1, [BEFORE, &[], &[]]))]);
     script.legal();
     // The change ends before its beginning is committed.
-    begun().next_breaks("S12", |script| script.keep(0, &[entry(4, &changed(1, [begin, &[], &[]]))]));
+    begun()
+        .next_breaks("S12", |script| script.keep(0, &[entry(4, &changed(1, [begin, &[], &[]]))]));
     // Another leader rolls it back.
     let mut script = begun();
     script.elect(1, 2, &[0], &noop(2));
-    script.next_breaks("S12", |script| script.keep(1, &[entry(5, &changed(2, [BEFORE, &[], &[]]))]));
+    script
+        .next_breaks("S12", |script| script.keep(1, &[entry(5, &changed(2, [BEFORE, &[], &[]]))]));
 }
 
 #[test]
@@ -108,7 +112,8 @@ fn s12_learners_come_and_go() {
     script.keep(0, &[entry(3, &changed(1, [BEFORE, &[], &[("n4", None)]]))]);
     script.legal();
     for bad in [[BEFORE, &[], &[("n4", Some(3))][..]], [voters, &[], learns]] {
-        with_an_empty_seat().next_breaks("S12", |script| script.keep(0, &[entry(3, &changed(1, bad))]));
+        with_an_empty_seat()
+            .next_breaks("S12", |script| script.keep(0, &[entry(3, &changed(1, bad))]));
     }
 }
 
@@ -127,7 +132,8 @@ fn d3_two_voters_permit_a_learner_to_reset() {
     script.next_breaks("D3", |script| script.say(0, 1, offer(1)));
 }
 
-/// The incoming voters get everything before they decide alone, since they have to commit the change.
+/// The incoming voters get everything before they decide alone, since they have to commit the
+/// change.
 #[test]
 fn d3_a_permission_may_precede_a_change_in_the_same_turn() {
     let all = named(ALL);

@@ -24,7 +24,8 @@ fn s12_a_new_cluster_from_a_directory_has_everything_durable() {
         script.facts.held(0, base(kept), &mut script.findings);
     }
     script.next_breaks("S12", |script| script.facts.held(0, base(1), &mut script.findings));
-    // After damage, the log is the beginning of one that the node had, with the last entry that was found.
+    // After damage, the log is the beginning of one that the node had, with the last entry that was
+    // found.
     script.facts.damaged(0);
     script.facts.recovers_from(0, EntryId { index: Index(1), term: Term(1) });
     script.facts.held(0, base(1), &mut script.findings);

@@ -1,5 +1,5 @@
-//! A short script for each call that nodes and clients have. Its result has values and the variants of
-//! errors, and no revisions.
+//! A short script for each call that nodes and clients have. Its result has values and the variants
+//! of errors, and no revisions.
 
 use std::fmt::{self, Debug};
 use std::thread;
@@ -14,8 +14,8 @@ use super::super::super::{LONG_TIMEOUT, Parcel, Parcels, Store};
 /// The name of all locks.
 pub(super) const LOCK: &str = "job";
 
-/// Runs all scripts with keys below a prefix, and returns the name and result of each. The store has ended
-/// afterwards.
+/// Runs all scripts with keys below a prefix, and returns the name and result of each. The store
+/// has ended afterwards.
 pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, String)> {
     let mut scripts = Scripts { prefix, results: Vec::new() };
     let parcels = store.parcels();
@@ -43,7 +43,9 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
         store.submit(Command::set(key, "v")).await?;
         store.get(key).await
     });
-    scripts.run("batch", async |key| Ok(store.batch([Op::set(key, "v"), Op::delete(key)]).await?.results));
+    scripts.run("batch", async |key| {
+        Ok(store.batch([Op::set(key, "v"), Op::delete(key)]).await?.results)
+    });
     scripts.run("submit_batch", async |key| Ok(store.submit_batch(Op::add(key, 2)).await?.results));
     scripts.run("add", async |key| {
         store.set(key, "v").await?;
@@ -88,9 +90,12 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
             Ok::<_, Error>(())
         };
         let commit = store.transaction_with_commit(body).await?.1.expect("it has changes");
-        let later = store.scan(KeyRange::prefix(key).after(first), Read::AtLeast(commit.revision)).await?;
-        let pairs =
-            later.pairs.into_iter().map(|(name, found)| (name == commit.appended(key, 0), found.value));
+        let later =
+            store.scan(KeyRange::prefix(key).after(first), Read::AtLeast(commit.revision)).await?;
+        let pairs = later
+            .pairs
+            .into_iter()
+            .map(|(name, found)| (name == commit.appended(key, 0), found.value));
         Ok((pairs.collect::<Vec<_>>(), store.counter(key).await?))
     });
     scripts.run("mirror", async |key| {
@@ -100,7 +105,8 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
     scripts.run("holder", async |_| {
         let lock = store.lock(LOCK, LONG_TIMEOUT).await?;
         let holders = [store.holder(LOCK).await?, store.watch_holder(LOCK).await?.current()];
-        let is_own = |holder: Holder| holder.token == lock.token() && holder.name == store.id().as_str();
+        let is_own =
+            |holder: Holder| holder.token == lock.token() && holder.name == store.id().as_str();
         Ok((holders.map(|holder| holder.map(is_own)), lock.unlock().await?))
     });
     scripts.run("set_with", async |key| {
@@ -109,7 +115,10 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
     });
     scripts.run("expire", async |key| {
         store.set(key, "v").await?;
-        Ok((store.expire(key, LONG_TIMEOUT).await?, store.expire(format!("{key}/none"), LONG_TIMEOUT).await?))
+        Ok((
+            store.expire(key, LONG_TIMEOUT).await?,
+            store.expire(format!("{key}/none"), LONG_TIMEOUT).await?,
+        ))
     });
     scripts.run("get_and_expire", async |key| {
         store.set(key, "v").await?;
@@ -119,7 +128,8 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
         store.with_expiry(LONG_TIMEOUT).set(key, "v").await?;
         store.get(key).await
     });
-    scripts.run("add_expiring", async |key| store.add_expiring(key, 2, LONG_TIMEOUT).await.map(sum));
+    scripts
+        .run("add_expiring", async |key| store.add_expiring(key, 2, LONG_TIMEOUT).await.map(sum));
     scripts.run("random_id", async |_| Ok(store.random_id() != store.random_id()));
     scripts.run("time_of_day", async |_| Ok(store.time_of_day() > UNIX_EPOCH));
     scripts.run("lease", async |key| {
@@ -147,7 +157,8 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
     });
     scripts.run("get_with", async |key| {
         store.set(key, "v").await?;
-        let found = async |read| Ok::<_, Error>(store.get_with(key, read).await?.map(|found| found.value));
+        let found =
+            async |read| Ok::<_, Error>(store.get_with(key, read).await?.map(|found| found.value));
         Ok((found(Read::Linearizable).await?, found(Read::Lease).await?, found(Read::Local).await?))
     });
     scripts.run("submit_get", async |key| store.submit_get(key, Read::Linearizable).await);
@@ -162,7 +173,8 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
     scripts.run("scan", async |key| {
         store.set(key, "v").await?;
         store.set(format!("{key}0"), "w").await?;
-        let first = store.scan(Scan::from(KeyRange::prefix(key)).limit(1), Read::Linearizable).await?;
+        let first =
+            store.scan(Scan::from(KeyRange::prefix(key)).limit(1), Read::Linearizable).await?;
         let last = store.scan(first.next.expect("another page"), Read::Linearizable).await?;
         Ok((first.pairs[0].1.value.clone(), last.pairs[0].1.value.clone(), last.next.is_some()))
     });
@@ -179,8 +191,11 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
     scripts.run("watch", async |key| {
         let mut watchers = [store.watch(KeyRange::one(key)).await?, store.watch_prefix(key).await?];
         store.set(key, "v").await?;
-        let events = each(&mut watchers, async |watcher| watcher.next_timeout(LONG_TIMEOUT).await).await;
-        Ok(events.iter().all(|event| matches!(event, Some(WatchEvent::Update(update)) if update.key == key)))
+        let events =
+            each(&mut watchers, async |watcher| watcher.next_timeout(LONG_TIMEOUT).await).await;
+        Ok(events
+            .iter()
+            .all(|event| matches!(event, Some(WatchEvent::Update(update)) if update.key == key)))
     });
     scripts.run("metrics", async |key| {
         let before = store.metrics().proposals_received;
@@ -235,9 +250,11 @@ pub(super) fn run(store: Store<()>, prefix: &'static str) -> Vec<(&'static str, 
         Ok(parcels.scan(KeyRange::one(key), Read::Linearizable).await?.pairs.len())
     });
     scripts.run("typed watch", async |key| {
-        let mut watchers = [parcels.watch(KeyRange::one(key)).await?, parcels.watch_prefix(key).await?];
+        let mut watchers =
+            [parcels.watch(KeyRange::one(key)).await?, parcels.watch_prefix(key).await?];
         parcels.set(key, &one).await?;
-        let events = each(&mut watchers, async |watcher| watcher.next_timeout(LONG_TIMEOUT).await).await;
+        let events =
+            each(&mut watchers, async |watcher| watcher.next_timeout(LONG_TIMEOUT).await).await;
         Ok(events.iter().all(|event| matches!(event, Some(WatchEvent::Update(_)))))
     });
     scripts.run("typed transaction", async |key| {
@@ -288,7 +305,11 @@ struct Scripts {
 
 impl Scripts {
     /// Runs a script with a key of its own, which is no prefix of another.
-    fn run<T: Debug>(&mut self, name: &'static str, script: impl AsyncFnOnce(&str) -> Result<T, Error>) {
+    fn run<T: Debug>(
+        &mut self,
+        name: &'static str,
+        script: impl AsyncFnOnce(&str) -> Result<T, Error>,
+    ) {
         let result = match wait(script(&format!("{}{name}/", self.prefix))) {
             Ok(value) => format!("{value:?}"),
             Err(error) => variant(&error),
@@ -308,7 +329,9 @@ impl Debug for Text {
 
 fn variant(error: &Error) -> String {
     match error {
-        Error::Refused(why) => format!("{why:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+        Error::Refused(why) => {
+            format!("{why:?}").chars().take_while(char::is_ascii_alphabetic).collect()
+        }
         Error::Unknown(_) => "Unknown".into(),
     }
 }
