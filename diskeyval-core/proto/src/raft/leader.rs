@@ -16,19 +16,19 @@
 use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
 use crate::raft::common::Common;
+use crate::raft::latency::chains::Chains;
+use crate::raft::latency::pacing::Pacing;
 use crate::raft::lease::ReadLease;
-use crate::raft::lost_entries::LostEntries;
+use crate::raft::liveness::narrow_links::is_receiving_report;
 use crate::raft::message::{DurableMessage, Heartbeat, LeaderMessage};
-use crate::raft::narrow_links::is_receiving_report;
-use crate::raft::pacing::Pacing;
 use crate::raft::progress::Progress;
 use crate::raft::quorum::{nearly_reached, reached};
 use crate::raft::read_index::Rounds;
-use crate::raft::state_hash::Comparison;
+use crate::raft::repair::lost_entries::LostEntries;
+use crate::raft::repair::state_hash::Comparison;
 use crate::raft::transfer::Transfer;
 use crate::small::SmallMap;
 use crate::types::{

@@ -10,54 +10,39 @@
 
 mod accepted_senders;
 mod candidate;
-mod chains;
 mod change;
 mod check_quorum;
-mod commit_message;
 mod common;
 mod configurations;
-mod contact;
 mod discovery;
 mod eligibility;
-mod failover;
 mod feed;
 mod first_entry;
 mod follower;
 mod heartbeat_rounds;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
-mod lag;
+mod latency;
 mod leader;
 mod lease;
 mod levels;
+mod liveness;
 mod log;
-mod lost_entries;
 mod message;
-mod narrow_links;
-mod overdue_appends;
-mod pacing;
-mod patience;
 mod progress;
-mod quickness;
 mod quorum;
 mod read_index;
+mod repair;
 mod replication;
-mod reset_permission;
-mod room;
-mod seats;
 mod segments;
 mod settings;
-mod shared_commit;
 mod snapshot;
 mod snapshot_progress;
-mod state_hash;
 mod status;
-mod step_down;
 #[cfg(test)]
 mod tests;
 mod tracked_followers;
 mod transfer;
-mod waiting_followers;
 
 use bytes::Bytes;
 
@@ -77,6 +62,8 @@ use leader::Leader;
 pub(crate) use change::ReconfigureError;
 pub(crate) use feed::LogMismatch;
 pub(crate) use levels::LevelError;
+pub use liveness::step_down::STEPS_DOWN;
+pub(crate) use liveness::step_down::StepDown;
 #[cfg(test)]
 pub(crate) use message::HashVerdict;
 #[cfg(any(test, feature = "inspect"))]
@@ -84,10 +71,8 @@ pub(crate) use message::{Append, Heartbeat, VoteRequest};
 pub(crate) use message::{DurableMessage, LeaderMessage, Outgoing, Received, SnapshotChunk};
 pub(crate) use progress::{Progress, Replication};
 pub(crate) use read_index::{READ_GATHERING, Requester};
-pub(crate) use reset_permission::is_reset_permission;
+pub(crate) use repair::reset_permission::is_reset_permission;
 pub(crate) use snapshot::{Base, ReceiverProgress, SnapshotMessage};
-pub use step_down::STEPS_DOWN;
-pub(crate) use step_down::StepDown;
 pub(crate) use transfer::TransferError;
 
 /// The consensus part of one node.
@@ -96,7 +81,7 @@ pub(crate) struct Raft {
     common: Common,
     role: Role,
     /// Set while this node, as a follower, tries to replace a leader whose link has broken.
-    failover_turns: Option<failover::FailoverTurns>,
+    failover_turns: Option<liveness::failover::FailoverTurns>,
     /// When the next contact with the cluster is due: a heartbeat interval after the last one. Set
     /// by `contact.rs`.
     contact_due_at: Instant,

@@ -3,8 +3,8 @@
 use alloc::collections::VecDeque;
 
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::lag::Lag;
-use crate::raft::quickness::Quickness;
+use crate::raft::latency::quickness::Quickness;
+use crate::raft::liveness::lag::Lag;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
 /// The replication state of a follower.

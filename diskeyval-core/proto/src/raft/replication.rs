@@ -5,10 +5,10 @@
 use crate::config::MAX_BATCH;
 use crate::mutants::{mutate, want_small_batches};
 use crate::raft::common::Common;
+use crate::raft::latency::waiting_followers::is_waiting_for_commit;
 use crate::raft::leader::Leader;
 use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
 use crate::raft::progress::{InFlight, Progress, Replication};
-use crate::raft::waiting_followers::is_waiting_for_commit;
 use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
 use crate::types::{ClusterId, EntryId, Index, earlier};
 

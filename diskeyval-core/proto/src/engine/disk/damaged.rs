@@ -6,7 +6,7 @@
 //! 2. Until the permission, it keeps its files and its identity, because they may contain
 //!    acknowledged entries.
 //! 3. After the reset it has a new incarnation, which has promised nothing. It does not count until
-//!    the leader admits it; see `raft/reset_permission.rs` and `raft/seats.rs`.
+//!    the leader admits it; see `raft/repair/reset_permission.rs` and `raft/repair/seats.rs`.
 //!
 //! If its cluster has lost its quorum for good, the node can recover alone from the part of its
 //! files that can be verified (`wiring/recovery.rs`). `offline/recover.rs` turns the directory into

@@ -8,8 +8,8 @@
 //! | has had none for longer | may stay while they are idle; no new ones are accepted |
 //! | has had none for its patience and [`IDLE_CLIENTS_STAY`] | are all disconnected |
 //!
-//! Contact counts only while the node can serve (`raft/contact.rs`). Observers stay for longer,
-//! since an observer that moves may have to copy the state again.
+//! Contact counts only while the node can serve (`raft/liveness/contact.rs`). Observers stay for
+//! longer, since an observer that moves may have to copy the state again.
 
 use alloc::vec::Vec;
 use core::time::Duration;

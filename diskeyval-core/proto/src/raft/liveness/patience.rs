@@ -31,10 +31,10 @@ use alloc::format;
 use alloc::string::String;
 use core::time::Duration;
 
-use super::common::Common;
-use super::{Raft, Role};
 use crate::config::Settings;
 use crate::mutants::mutate;
+use crate::raft::common::Common;
+use crate::raft::{Raft, Role};
 use crate::types::{Instant, Term, millis};
 
 /// The patience is this multiple of the longest delay.
@@ -55,16 +55,16 @@ const STREAK_ENDS_AFTER: Duration = Duration::from_secs(10);
 
 /// The adaptive election timeout, and the measurements that it is derived from.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Patience {
+pub(in crate::raft) struct Patience {
     /// The patience: the election timeout in effect. [`Common::set_patience`] changes it.
-    pub(super) timeout: Duration,
+    pub(in crate::raft) timeout: Duration,
     /// The limit of `timeout`. `None` if the node measures no delays.
     max_timeout: Option<Duration>,
     /// When `timeout` is halved next. `None` while it equals the configured election timeout.
     halves_at: Option<Instant>,
     /// When this node last stepped down because its quorum was silent. Set by [`Raft::wake`], and
     /// cleared when the node wins an election.
-    pub(super) lost_quorum_at: Option<Instant>,
+    pub(in crate::raft) lost_quorum_at: Option<Instant>,
     /// Until when the leader may be sending a snapshot. Each report of a transfer extends it.
     snapshot_transfer_until: Instant,
     /// The last contact with a leader, unless this node has led since.
@@ -101,7 +101,7 @@ impl<T> Streak<T> {
 }
 
 impl Patience {
-    pub(super) fn new(settings: &Settings) -> Patience {
+    pub(in crate::raft) fn new(settings: &Settings) -> Patience {
         let max_timeout = (settings.election_timeout * MAX_TIMEOUTS).min(settings.rpc_timeout);
         let driver_keeps_deadlines = settings.driver_keeps_deadlines();
         let timeout = settings.election_timeout;
@@ -122,7 +122,7 @@ impl Patience {
 impl Common {
     /// Restarts the election timer. The only voter of a cluster starts at once, unless it recently
     /// had contact with a leader: that leader may be leaving the cluster and still rely on a lease.
-    pub(super) fn reset_election_timer(&mut self) {
+    pub(in crate::raft) fn reset_election_timer(&mut self) {
         let is_alone = self.is_alone();
         let lease_may_last_until = self
             .election
@@ -156,18 +156,18 @@ impl Common {
     }
 
     /// Returns `true` if there was no contact yet, or none for as long as the patience.
-    pub(super) fn has_timed_out(&self, last_contact: Option<Instant>) -> bool {
+    pub(in crate::raft) fn has_timed_out(&self, last_contact: Option<Instant>) -> bool {
         last_contact.is_none_or(|at| self.now.since(at) >= self.patience.timeout)
     }
 
     /// Returns when a busy disk counts as stalled, unless it finishes an operation before.
-    pub(super) fn disk_stalls_at(&self) -> Option<Instant> {
+    pub(in crate::raft) fn disk_stalls_at(&self) -> Option<Instant> {
         self.busy_since().map(|since| since + self.patience.timeout)
     }
 
     /// Returns `true` if the disk has finished nothing for as long as the patience. The node can
     /// make no vote or entry durable then.
-    pub(super) fn is_disk_stalled(&self) -> bool {
+    pub(in crate::raft) fn is_disk_stalled(&self) -> bool {
         let is_stalled = self.disk_stalls_at().is_some_and(|at| self.now >= at);
         mutate!(is_stalled, StallUnnoticed => false);
         is_stalled
@@ -175,7 +175,7 @@ impl Common {
 
     /// Returns `true` if the leader may be sending a snapshot to any member.
     #[inline]
-    pub(super) fn expects_snapshot_transfer(&self) -> bool {
+    pub(in crate::raft) fn expects_snapshot_transfer(&self) -> bool {
         let is_expected = self.now < self.patience.snapshot_transfer_until;
         mutate!(is_expected, CopyTeachesNoPatience => false, EverySilenceIsADelay => true);
         is_expected
@@ -183,7 +183,7 @@ impl Common {
 
     /// Records a contact with a leader, and the silence that it ends.
     #[inline]
-    pub(super) fn measure_leader_silence(&mut self) {
+    pub(in crate::raft) fn measure_leader_silence(&mut self) {
         let previous_contact = self.patience.last_leader_contact.replace(self.now);
         self.record_silence(previous_contact);
     }
@@ -191,7 +191,7 @@ impl Common {
     /// Records the silence for which this node gave up its leadership, now that a majority answers
     /// its pre-vote. Its vote requests wait in the same queue, so without more patience, it would
     /// give up each term before the votes arrive.
-    pub(super) fn end_silence_of_quorum(&mut self) {
+    pub(in crate::raft) fn end_silence_of_quorum(&mut self) {
         let silent_since = self.patience.lost_quorum_at;
         mutate!(silent_since, FormerLeaderOutrunsItsVotes => None);
         self.record_silence(silent_since);
@@ -200,7 +200,7 @@ impl Common {
     /// Records a silence that ends now: of the leader, or of a voter that this node leads. It
     /// counts only during a snapshot transfer (rule 3).
     #[inline]
-    pub(super) fn record_silence(&mut self, since: Option<Instant>) {
+    pub(in crate::raft) fn record_silence(&mut self, since: Option<Instant>) {
         if let Some(since) = since
             && self.expects_snapshot_transfer()
         {
@@ -253,7 +253,7 @@ impl Common {
 
     /// Records for the status that the leader of the current term is given up. Each term counts
     /// once.
-    pub(super) fn record_lost_term(&mut self) {
+    pub(in crate::raft) fn record_lost_term(&mut self) {
         if self.patience.lost_terms.last != self.term && self.is_bootstrapped() {
             self.patience.lost_terms.record(self.term, self.now);
         }
@@ -269,7 +269,7 @@ impl Raft {
     /// Returns by when a follower or candidate asks to be woken: within two heartbeats, only to
     /// measure how late it is woken.
     #[inline]
-    pub(super) fn next_turn_due_at(&self) -> Option<Instant> {
+    pub(in crate::raft) fn next_turn_due_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
         // A non-voter without a leader has no timeout to adapt.
         let measures =
@@ -280,7 +280,7 @@ impl Raft {
     /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, and to
     /// the half-life.
     #[inline]
-    pub(super) fn advance_clock(&mut self, now: Instant) {
+    pub(in crate::raft) fn advance_clock(&mut self, now: Instant) {
         // `common.now` is still the time of the previous turn, so this is the deadline that that
         // turn has set.
         let due = match &self.role {
@@ -350,7 +350,7 @@ impl Raft {
 
     /// Ends the silence of the previous leader, and raises the patience if this node had stepped
     /// down too early (rule 2).
-    pub(super) fn on_election_won(&mut self) {
+    pub(in crate::raft) fn on_election_won(&mut self) {
         let previous_contact = self.common.patience.last_leader_contact.take();
         self.common.record_silence(previous_contact);
         let Common { patience, now, .. } = &mut self.common;

@@ -22,10 +22,10 @@ use core::time::Duration;
 
 use crate::mutants::mutate;
 use crate::raft::common::Common;
+use crate::raft::latency::waiting_followers::is_waiting_for_commit;
 use crate::raft::leader::Leader;
 use crate::raft::message::{AppendHeader, LeaderMessage};
 use crate::raft::progress::{Progress, Replication};
-use crate::raft::waiting_followers::is_waiting_for_commit;
 use crate::types::{EntryId, Index, NodeId};
 
 /// The longest time for which a commit message is postponed.
@@ -42,7 +42,11 @@ enum Notification {
 
 impl Leader {
     /// Sends the commit index to each follower that does not know it yet, or postpones that.
-    pub(super) fn send_commit_messages(&mut self, common: &mut Common, header: &AppendHeader) {
+    pub(in crate::raft) fn send_commit_messages(
+        &mut self,
+        common: &mut Common,
+        header: &AppendHeader,
+    ) {
         let is_delay_over = self.commit_messages_due_at.is_some_and(|at| common.now >= at);
         let mut is_postponed = false;
         for (peer, follower) in &mut self.followers {
@@ -130,7 +134,11 @@ impl Progress {
     /// Returns the last committed entry that was sent to this follower, unless the follower has
     /// acknowledged that entry, or knows that it is committed.
     #[inline(always)]
-    pub(super) fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
+    pub(in crate::raft) fn prev_for_empty_append(
+        &self,
+        common: &Common,
+        peer: &NodeId,
+    ) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let last_sent = Index(next.0 - 1);
         let index = common.commit.min(last_sent);

@@ -7,8 +7,8 @@
 
 use alloc::collections::VecDeque;
 
-use super::{Raft, Role};
 use crate::mutants::{Mutant, is};
+use crate::raft::{Raft, Role};
 use crate::types::{ChainLink, Index, Operations, Placeholder, SessionId};
 
 /// The number of chains that a leader remembers. The links of a chain arrive within a round trip.
@@ -16,7 +16,7 @@ const MAX_CHAINS: usize = 1024;
 
 /// The last links of the latest chains in this term, the oldest first.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Chains(VecDeque<LastLink>);
+pub(in crate::raft) struct Chains(VecDeque<LastLink>);
 
 #[derive(Clone, Debug, Hash)]
 struct LastLink {

@@ -32,7 +32,7 @@ use crate::types::{EntryId, Instant};
 impl Leader {
     /// Returns a round that began after all overdue appends were sent, or `None` if no append is
     /// overdue.
-    pub(super) fn round_after_overdue_appends(&self, common: &mut Common) -> Option<u64> {
+    pub(in crate::raft) fn round_after_overdue_appends(&self, common: &mut Common) -> Option<u64> {
         let cutoff = overdue_cutoff(common);
         let linked = self.followers.values().filter(|follower| follower.linked);
         let round_before = linked
@@ -44,7 +44,7 @@ impl Leader {
 
     /// Asks each follower at which an overdue append has arrived whether it holds all entries that
     /// were sent.
-    pub(super) fn probe_overdue_followers(&mut self, common: &mut Common) {
+    pub(in crate::raft) fn probe_overdue_followers(&mut self, common: &mut Common) {
         let cutoff = overdue_cutoff(common);
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;

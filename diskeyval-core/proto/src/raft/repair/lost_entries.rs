@@ -21,28 +21,28 @@ use crate::types::{Configuration, Incarnation, Index, NodeId};
 /// The followers that have lost entries in this term, each with the progress that it had
 /// acknowledged.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct LostEntries(SmallMap<NodeId, Progress>);
+pub(in crate::raft) struct LostEntries(SmallMap<NodeId, Progress>);
 
 impl LostEntries {
-    pub(super) fn new() -> LostEntries {
+    pub(in crate::raft) fn new() -> LostEntries {
         LostEntries(SmallMap::new())
     }
 
     /// Returns `true` if this incarnation of a member has lost entries.
-    pub(super) fn contains(&self, id: &NodeId, incarnation: Incarnation) -> bool {
+    pub(in crate::raft) fn contains(&self, id: &NodeId, incarnation: Incarnation) -> bool {
         self.0.get(id).is_some_and(|lost| lost.incarnation == incarnation)
     }
 
     /// Forgets removed nodes. If one is added again, the leader relies on none of its earlier
     /// acknowledgements.
-    pub(super) fn forget_former_members(&mut self, configuration: Configuration<'_>) {
+    pub(in crate::raft) fn forget_former_members(&mut self, configuration: Configuration<'_>) {
         self.0.retain(|id, _| configuration.has_member(id));
     }
 }
 
 impl Leader {
     /// Stops counting a follower that no longer has all entries up to `acknowledged` (step 3).
-    pub(super) fn on_entries_lost(
+    pub(in crate::raft) fn on_entries_lost(
         &mut self,
         id: &NodeId,
         incarnation: Incarnation,
@@ -55,7 +55,7 @@ impl Leader {
     }
 
     /// Returns `true` if the linked incarnation of a member has lost entries.
-    pub(super) fn has_lost_entries(&self, common: &Common, id: &NodeId) -> bool {
+    pub(in crate::raft) fn has_lost_entries(&self, common: &Common, id: &NodeId) -> bool {
         common.peers.links.get(id).is_some_and(|linked| self.lost_entries.contains(id, *linked))
     }
 }

@@ -8,14 +8,14 @@
 
 use core::time::Duration;
 
-use super::common::Common;
-use super::leader::{Follower, Leader};
-use super::progress::Progress;
 use crate::mutants::mutate;
+use crate::raft::common::Common;
+use crate::raft::leader::{Follower, Leader};
+use crate::raft::progress::Progress;
 use crate::types::{Index, Instant};
 
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Lag {
+pub(in crate::raft) struct Lag {
     /// The commit index at the beginning of the round, and the time at which the round has taken
     /// too long. `None` while the follower needs less than a heartbeat.
     round: Option<(Index, Instant)>,
@@ -28,7 +28,7 @@ pub(super) struct Lag {
 impl Lag {
     /// Ends and begins rounds at a heartbeat. `previous_commit` is what was committed at the
     /// heartbeat before.
-    pub(super) fn on_heartbeat(
+    pub(in crate::raft) fn on_heartbeat(
         &mut self,
         now: Instant,
         matched: Index,
@@ -44,7 +44,7 @@ impl Lag {
         self.is_steady = self.round.is_none_or(|(_, too_late)| was_steady && now < too_late);
     }
 
-    pub(super) fn is_short(&self) -> bool {
+    pub(in crate::raft) fn is_short(&self) -> bool {
         self.is_short
     }
 }
@@ -52,7 +52,7 @@ impl Lag {
 impl Leader {
     /// Compares each follower with the commit index of the previous heartbeat. Called at every
     /// heartbeat.
-    pub(super) fn measure_lag(&mut self, common: &Common) {
+    pub(in crate::raft) fn measure_lag(&mut self, common: &Common) {
         let previous_commit = self.commit_at_heartbeat;
         self.commit_at_heartbeat = common.commit;
         for Follower { progress, .. } in self.followers.values_mut() {
@@ -67,7 +67,7 @@ impl Leader {
 
     /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up
     /// from afar.
-    pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
+    pub(in crate::raft) fn has_caught_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
         if *matched < self.first_index {
             return false;
@@ -79,7 +79,7 @@ impl Leader {
 
     /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds
     /// during a round, too.
-    pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
+    pub(in crate::raft) fn keeps_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
         self.has_caught_up(follower) || (*matched >= self.first_index && lag.is_steady)
     }

@@ -18,7 +18,7 @@ use crate::types::{Index, NodeId};
 /// Returns `true` if a follower is waiting for the commit index. `awaited_by_all` is the last entry
 /// of case 3.
 #[inline(always)]
-pub(super) fn is_waiting_for_commit(
+pub(in crate::raft) fn is_waiting_for_commit(
     common: &Common,
     peer: &NodeId,
     progress: &Progress,
@@ -34,7 +34,7 @@ impl Progress {
     /// Lets this follower wait until it has been told of `commit`. That can take longer than the
     /// turn of case 2.
     #[inline(always)]
-    pub(super) fn keep_waiting_for(&mut self, commit: Index) {
+    pub(in crate::raft) fn keep_waiting_for(&mut self, commit: Index) {
         self.awaited = self.awaited.max(commit);
     }
 }

@@ -3,9 +3,9 @@
 use core::fmt;
 use core::time::Duration;
 
-use super::common::Common;
-use super::{Raft, Role, Transition};
 use crate::mutants::mutate;
+use crate::raft::common::Common;
+use crate::raft::{Raft, Role, Transition};
 use crate::types::{Instant, millis};
 
 /// The beginning of each text of a `StepDown`.
@@ -26,7 +26,7 @@ impl Common {
     /// Returns when a leader gives up on its busy disk. The only voter never does: no other node
     /// could lead, and reads need no disk.
     #[inline]
-    pub(super) fn leader_gives_up_on_disk_at(&self) -> Option<Instant> {
+    pub(in crate::raft) fn leader_gives_up_on_disk_at(&self) -> Option<Instant> {
         let stalls_at = self.disk_stalls_at()?;
         let has_other_voters = !self.is_alone();
         mutate!(has_other_voters, SoleVoterStepsDown => true);
@@ -37,7 +37,7 @@ impl Common {
 impl Raft {
     /// Steps down if this node leads and must not go on. Returns the reason.
     #[inline]
-    pub(super) fn step_down_if_needed(&mut self) -> Option<StepDown> {
+    pub(in crate::raft) fn step_down_if_needed(&mut self) -> Option<StepDown> {
         let Role::Leader(leader) = &mut self.role else { return None };
         let common = &mut self.common;
         let why = if leader.has_lost_its_quorum(common) {

@@ -29,18 +29,23 @@ const BUSY_COMMITS: u8 = 8;
 
 /// How closely commits have followed each other.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Pacing {
+pub(in crate::raft) struct Pacing {
     /// The number of commits in a row that each came within the pause after the one before.
     commits: u8,
     /// The end of the pause after the last commit.
     until: Instant,
     /// When the first held entries have to be sent.
-    pub(super) due_at: Option<Instant>,
+    pub(in crate::raft) due_at: Option<Instant>,
 }
 
 impl Pacing {
     /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
-    pub(super) fn hold_if_spare(&self, progress: &mut Progress, last: Index, now: Instant) -> bool {
+    pub(in crate::raft) fn hold_if_spare(
+        &self,
+        progress: &mut Progress,
+        last: Index,
+        now: Instant,
+    ) -> bool {
         let streams = matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MAX_HELD_ENTRIES);
         if !(progress.is_spare && streams && now < self.until) {
             return false;
@@ -53,7 +58,7 @@ impl Pacing {
 
 impl Progress {
     /// Returns `true` if entries wait for the end of a pause.
-    pub(super) fn is_held(&self, now: Instant) -> bool {
+    pub(in crate::raft) fn is_held(&self, now: Instant) -> bool {
         self.held_until > Some(now)
     }
 }
@@ -61,7 +66,7 @@ impl Progress {
 impl Leader {
     /// Records that the commit index has advanced, and marks the followers that this commit did not
     /// need as spare.
-    pub(super) fn update_pacing(&mut self, common: &Common) {
+    pub(in crate::raft) fn update_pacing(&mut self, common: &Common) {
         let Pacing { commits, until, .. } = &mut self.pacing;
         *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
         *until = common.now + PAUSE;

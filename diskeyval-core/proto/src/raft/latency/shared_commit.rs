@@ -42,7 +42,7 @@ const SEATS: usize = 3;
 
 /// What a follower knows to be durable in its present term.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Durables {
+pub(in crate::raft) struct Durables {
     /// The last entry that the leader has vouched for.
     at_leader: Index,
     /// The last entry that this node has acknowledged. Later entries of its log may come from
@@ -52,7 +52,7 @@ pub(super) struct Durables {
 
 impl Durables {
     /// Forgets both indexes, since they may name other entries from now on.
-    pub(super) fn forget(&mut self) {
+    pub(in crate::raft) fn forget(&mut self) {
         let at_leader = Index(0);
         mutate!(at_leader, StoredOutlivesTerm => self.at_leader);
         let here = Index(0);
@@ -63,14 +63,14 @@ impl Durables {
 
 impl Common {
     /// Handles a `Stored` of the leader.
-    pub(super) fn on_leader_stored(&mut self, index: Index) {
+    pub(in crate::raft) fn on_leader_stored(&mut self, index: Index) {
         self.durables.at_leader = self.durables.at_leader.max(index);
         self.commit_what_both_have_stored();
     }
 
     /// Counts an acknowledgement of this node that has become durable.
     #[inline]
-    pub(super) fn on_ack_durable(&mut self, term: Term, matched: Index) {
+    pub(in crate::raft) fn on_ack_durable(&mut self, term: Term, matched: Index) {
         let is_current = term == self.term;
         mutate!(is_current, OldAckCounts => true);
         if is_current {
@@ -91,13 +91,13 @@ impl Leader {
     /// Returns the last entry that any node may have committed, once an entry of this term is
     /// committed (rule 3).
     #[inline]
-    pub(super) fn possibly_committed(&self, common: &Common) -> Index {
+    pub(in crate::raft) fn possibly_committed(&self, common: &Common) -> Index {
         common.commit.max(self.vouched)
     }
 
     /// Vouches for the entries that have become durable, and sends that to the voters that wait.
     #[inline]
-    pub(super) fn vouch(&mut self, common: &mut Common) {
+    pub(in crate::raft) fn vouch(&mut self, common: &mut Common) {
         let durable = self.own_matched;
         mutate!(durable, VouchesVolatile => common.log.last().index);
         if durable > self.possibly_committed(common)
@@ -232,7 +232,7 @@ impl Progress {
     /// Counts as sent what the follower has committed by itself, so that no commit message follows
     /// for it.
     #[inline(always)]
-    pub(super) fn note_shared_commit(&mut self, commit: Index) {
+    pub(in crate::raft) fn note_shared_commit(&mut self, commit: Index) {
         self.sent_commit = self.sent_commit.max(self.sent_stored.min(self.matched).min(commit));
     }
 }

@@ -12,11 +12,11 @@
 //! Contact only prevents elections. Reads and leases rely on the rounds that the leader has asked
 //! for, and on nothing else.
 
-use super::common::Common;
-use super::leader::Leader;
-use super::message::DurableMessage;
-use super::{Raft, Role};
 use crate::mutants::mutate;
+use crate::raft::common::Common;
+use crate::raft::leader::Leader;
+use crate::raft::message::DurableMessage;
+use crate::raft::{Raft, Role};
 use crate::types::{Instant, NodeId};
 
 /// A receiving report has no message of its own: it is sent as the confirmation of this round. No
@@ -26,14 +26,14 @@ const RECEIVING_PSEUDO_ROUND: u64 = u64::MAX;
 /// Returns `true` if a `Confirmed` with this round is a receiving report, and confirms no
 /// heartbeat.
 #[inline]
-pub(super) fn is_receiving_report(round: u64) -> bool {
+pub(in crate::raft) fn is_receiving_report(round: u64) -> bool {
     round == RECEIVING_PSEUDO_ROUND
 }
 
 impl Leader {
     /// Counts a receiving report as progress, unless the follower's disk is too full to store what
     /// arrives.
-    pub(super) fn on_receiving_report(&mut self, common: &Common, from: &NodeId) {
+    pub(in crate::raft) fn on_receiving_report(&mut self, common: &Common, from: &NodeId) {
         if !common.peers.full.contains(from)
             && let Some(follower) = self.followers.get_mut(from)
         {

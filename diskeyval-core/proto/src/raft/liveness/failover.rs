@@ -26,11 +26,11 @@
 use core::cmp::Reverse;
 use core::time::Duration;
 
-use super::candidate::Candidate;
-use super::common::Common;
-use super::message::VoteRequest;
-use super::{Raft, Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
+use crate::raft::candidate::Candidate;
+use crate::raft::common::Common;
+use crate::raft::message::VoteRequest;
+use crate::raft::{Raft, Role, Transition};
 use crate::types::{Incarnation, Instant, NodeId, Term};
 
 /// The time between the turns of two voters is a heartbeat divided by this.
@@ -38,23 +38,23 @@ const TURNS_PER_HEARTBEAT: u32 = 10;
 
 /// Whether a follower has to stay loyal to a leader that it has lost.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Failover {
+pub(in crate::raft) struct Failover {
     /// The last contact on which a lease may rely.
-    pub(super) promised_at: Option<Instant>,
+    pub(in crate::raft) promised_at: Option<Instant>,
     /// Set when the link to the leader breaks and no promise binds this node (rule 2). Any contact
     /// with a leader clears it.
-    pub(super) is_released: bool,
+    pub(in crate::raft) is_released: bool,
     /// When loyalty alone last made this node refuse a pre-vote. The other node may win without it,
     /// or asks again.
-    pub(super) refused_at: Option<Instant>,
+    pub(in crate::raft) refused_at: Option<Instant>,
 }
 
 /// The times at which a voter that has lost its leader asks for pre-votes. The voters take turns,
 /// so that they do not split the vote.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct FailoverTurns {
+pub(in crate::raft) struct FailoverTurns {
     /// When this node asks for pre-votes next.
-    pub(super) next_at: Instant,
+    pub(in crate::raft) next_at: Instant,
     /// The time in which all voters have had a turn.
     period: Duration,
     /// The pre-vote of the last turn.
@@ -64,7 +64,7 @@ pub(super) struct FailoverTurns {
 impl Common {
     /// Records a message of the leader, which renews this node's loyalty.
     #[inline]
-    pub(super) fn record_leader_contact(&mut self, leader: &NodeId) {
+    pub(in crate::raft) fn record_leader_contact(&mut self, leader: &NodeId) {
         self.measure_leader_silence();
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
@@ -109,7 +109,7 @@ impl Common {
     }
 
     /// Returns the leader priority of a node; zero if it is not known.
-    pub(super) fn priority_of(&self, id: &NodeId) -> u8 {
+    pub(in crate::raft) fn priority_of(&self, id: &NodeId) -> u8 {
         if *id == self.id {
             self.preference.own_priority
         } else {
@@ -164,7 +164,7 @@ impl Raft {
     }
 
     /// Asks for pre-votes if it is the turn of this node.
-    pub(super) fn take_failover_turn(&mut self) -> Option<Transition> {
+    pub(in crate::raft) fn take_failover_turn(&mut self) -> Option<Transition> {
         let common = &mut self.common;
         let turns = self.failover_turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
         debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
@@ -187,7 +187,7 @@ impl Raft {
     }
 
     /// Counts a pre-vote for a turn.
-    pub(super) fn count_pre_vote(
+    pub(in crate::raft) fn count_pre_vote(
         &mut self,
         from: &NodeId,
         incarnation: Incarnation,
@@ -205,7 +205,7 @@ impl Raft {
     /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant
     /// each other's pre-votes, only the first in the order of turns goes on, since both would split
     /// the vote.
-    pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
+    pub(in crate::raft) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
         let Some(turns) = &mut self.failover_turns else { return };
         let common = &self.common;
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {

@@ -10,11 +10,11 @@
 
 use alloc::vec::Vec;
 
-use super::{Outgoing, Raft, Role};
 use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
 use crate::raft::message::{LeaderMessage, Received};
+use crate::raft::{Outgoing, Raft, Role};
 use crate::types::{Configuration, NodeId};
 
 /// Returns `true` for a reset permission.
@@ -49,7 +49,7 @@ impl Leader {
     }
 
     /// Sends reset permissions to the damaged members that the cluster does not depend on.
-    pub(super) fn permit_damaged_members_to_reset(&self, common: &mut Common) {
+    pub(in crate::raft) fn permit_damaged_members_to_reset(&self, common: &mut Common) {
         let Configuration::Seats(entry, members) = common.configuration() else { return };
         let is_changing = entry.index > common.commit;
         if common.peers.damaged.is_empty() || is_changing || !self.is_established(common) {

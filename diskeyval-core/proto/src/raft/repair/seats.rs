@@ -19,7 +19,7 @@ use crate::types::{Configuration, Incarnation, Membership, NodeId, Payload, Seat
 impl Leader {
     /// Completes the bootstrap: after the genesis is committed, an ordinary entry follows. Later,
     /// makes the next membership change, requested or needed.
-    pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
+    pub(in crate::raft) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
         debug_assert!(
             self.transfer.is_none(),
             "the members do not change during a leadership transfer"

@@ -15,7 +15,7 @@ const MAX_HEARTBEATS: usize = 512;
 
 /// The times of one link.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Quickness {
+pub(in crate::raft) struct Quickness {
     /// When each unanswered heartbeat was sent. Most have no number, but a follower answers them in
     /// order.
     heartbeats: VecDeque<Instant>,
@@ -29,7 +29,7 @@ pub(super) struct Quickness {
 
 impl Quickness {
     /// Returns `true` if the last append was in time, and the one that is being timed still can be.
-    pub(super) fn is_quick(&self, now: Instant) -> bool {
+    pub(in crate::raft) fn is_quick(&self, now: Instant) -> bool {
         self.round_trip.is_some()
             && self.was_quick
             && self.append.is_none_or(|(_, sent_at)| self.is_in_time(sent_at, now))
@@ -42,26 +42,26 @@ impl Quickness {
             .is_none_or(|round_trip| now.since(sent_at) <= round_trip.saturating_add(round_trip))
     }
 
-    pub(super) fn on_heartbeat_sent(&mut self, now: Instant) {
+    pub(in crate::raft) fn on_heartbeat_sent(&mut self, now: Instant) {
         if self.heartbeats.len() == MAX_HEARTBEATS {
             self.heartbeats.pop_front();
         }
         self.heartbeats.push_back(now);
     }
 
-    pub(super) fn on_heartbeat_answered(&mut self, now: Instant) {
+    pub(in crate::raft) fn on_heartbeat_answered(&mut self, now: Instant) {
         if let Some(sent_at) = self.heartbeats.pop_front() {
             self.round_trip = Some(now.since(sent_at));
         }
     }
 
     #[inline]
-    pub(super) fn on_append_sent(&mut self, last: Index, now: Instant) {
+    pub(in crate::raft) fn on_append_sent(&mut self, last: Index, now: Instant) {
         self.append.get_or_insert((last, now));
     }
 
     #[inline]
-    pub(super) fn on_appended(&mut self, matched: Index, now: Instant) {
+    pub(in crate::raft) fn on_appended(&mut self, matched: Index, now: Instant) {
         let Some((_, sent_at)) = self.append.take_if(|(last, _)| *last <= matched) else { return };
         self.was_quick = self.is_in_time(sent_at, now);
         // Earlier heartbeats that are still open were ignored. Each would make all later ones look

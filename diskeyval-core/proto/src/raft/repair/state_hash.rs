@@ -18,28 +18,28 @@ const MAX_CHECKPOINTS: usize = 128;
 
 /// The hashes of this node at the indexes that can be compared.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Checkpoints {
+pub(in crate::raft) struct Checkpoints {
     recent: VecDeque<Checkpoint>,
 }
 
 impl Checkpoints {
-    pub(super) fn record(&mut self, checkpoint: Checkpoint) {
+    pub(in crate::raft) fn record(&mut self, checkpoint: Checkpoint) {
         if self.recent.len() == MAX_CHECKPOINTS {
             self.recent.pop_front();
         }
         self.recent.push_back(checkpoint);
     }
 
-    pub(super) fn latest(&self) -> Option<Checkpoint> {
+    pub(in crate::raft) fn latest(&self) -> Option<Checkpoint> {
         self.recent.back().copied()
     }
 
-    pub(super) fn at(&self, index: Index) -> Option<Checkpoint> {
+    pub(in crate::raft) fn at(&self, index: Index) -> Option<Checkpoint> {
         self.recent.iter().rev().find(|checkpoint| checkpoint.at == index).copied()
     }
 
     /// Returns the error that a result means for this node.
-    pub(super) fn check(&self, verdict: HashVerdict) -> Option<Fault> {
+    pub(in crate::raft) fn check(&self, verdict: HashVerdict) -> Option<Fault> {
         match (verdict.agreed, self.at(verdict.at)) {
             (None, _) => Some(Fault::NoAgreement { at: verdict.at }),
             (Some(agreed), Some(own)) if own.hash != agreed => {
@@ -52,12 +52,12 @@ impl Checkpoints {
 
 /// The comparison that a leader runs. There is one index at a time.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Comparison {
+pub(in crate::raft) struct Comparison {
     /// The compared index, and the reported hashes.
     open: Option<(Index, SmallMap<NodeId, u128>)>,
     /// The number of heartbeats since it was started.
     age: u32,
-    pub(super) verdict: Option<HashVerdict>,
+    pub(in crate::raft) verdict: Option<HashVerdict>,
 }
 
 /// After this many heartbeats, a comparison with missing reports is dropped.
@@ -65,13 +65,13 @@ const MAX_HEARTBEATS: u32 = 10;
 
 impl Comparison {
     /// Returns the index to compare, or 0.
-    pub(super) fn index(&self) -> Index {
+    pub(in crate::raft) fn index(&self) -> Index {
         self.open.as_ref().map_or(Index(0), |(at, _)| *at)
     }
 
     /// Starts the next comparison if the last one is complete or too old. Called at every
     /// heartbeat.
-    pub(super) fn on_heartbeat(&mut self, own: Option<Checkpoint>, id: &NodeId) {
+    pub(in crate::raft) fn on_heartbeat(&mut self, own: Option<Checkpoint>, id: &NodeId) {
         self.age += 1;
         if self.open.is_some() && self.age <= MAX_HEARTBEATS {
             return;
@@ -85,7 +85,7 @@ impl Comparison {
 
     /// Handles the report of an admitted member. `voters` is the number of voters. Returns the
     /// result if there is one.
-    pub(super) fn report(
+    pub(in crate::raft) fn report(
         &mut self,
         from: &NodeId,
         at: Index,
@@ -115,7 +115,7 @@ impl Comparison {
 impl Leader {
     /// Records the state hash that a voter reports. If the comparison shows that this node's state
     /// has diverged, this node halts.
-    pub(super) fn record_state_hash(
+    pub(in crate::raft) fn record_state_hash(
         &mut self,
         common: &mut Common,
         from: &NodeId,

@@ -12,9 +12,9 @@
 
 use core::time::Duration;
 
-use super::{Raft, Role};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
+use crate::raft::{Raft, Role};
 use crate::types::{Index, Instant};
 
 impl Common {
@@ -30,7 +30,7 @@ impl Common {
 
     /// Records after an append whether the log lacks entries that the leader has committed.
     #[inline]
-    pub(super) fn note_leader_commit(&mut self, commit: Index) {
+    pub(in crate::raft) fn note_leader_commit(&mut self, commit: Index) {
         let last = self.log.last().index;
         // A log that has grown since is catching up.
         let earlier = self.election.starved.filter(|(_, earlier_last)| *earlier_last == last);
@@ -65,7 +65,7 @@ impl Raft {
     }
 
     /// Postpones the next contact by the time for which this process has stood still.
-    pub(super) fn excuse_late_turn(&mut self, lateness: Duration) {
+    pub(in crate::raft) fn excuse_late_turn(&mut self, lateness: Duration) {
         if is(Mutant::StallSendsClientsAway) {
             return;
         }

@@ -31,7 +31,7 @@ const DELAY_AFTER_STUCK: u32 = 4;
 impl Common {
     /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than
     /// the leader's, because its last snapshot may be older, but at most twice as long.
-    pub(super) fn has_room(&self, size: usize) -> bool {
+    pub(in crate::raft) fn has_room(&self, size: usize) -> bool {
         let is_full = self.log.stored_bytes() + size > self.settings.log_bytes.saturating_mul(2);
         !is_full && !self.needs_reserve(size)
     }
@@ -53,7 +53,7 @@ impl Common {
     }
 
     /// Returns by how many election timeouts this node delays its elections.
-    pub(super) fn extra_election_timeouts(&self) -> u32 {
+    pub(in crate::raft) fn extra_election_timeouts(&self) -> u32 {
         if self.election.steps_aside || self.may_hold_rejected_writes() {
             DELAY_AFTER_STUCK
         } else if self.is_full() && self.has_room_elsewhere() {
@@ -80,7 +80,7 @@ impl Common {
 impl Leader {
     /// Transfers leadership if the disk of this node is full and a voter has room. Called at every
     /// heartbeat. The pause grows with each failed attempt.
-    pub(super) fn transfer_if_disk_full(&mut self, common: &mut Common) {
+    pub(in crate::raft) fn transfer_if_disk_full(&mut self, common: &mut Common) {
         let is_pause_over = common.now.since(self.stable_since)
             >= common.preference.pause(common.settings.election_timeout);
         if !common.is_full()
@@ -109,7 +109,7 @@ impl Leader {
 
     /// Returns `true` if no follower has stored any uncommitted entry for a long time, although
     /// there is a majority without this node.
-    pub(super) fn is_stuck(&self, common: &Common) -> bool {
+    pub(in crate::raft) fn is_stuck(&self, common: &Common) -> bool {
         let has_recent_contact = |id: &NodeId| {
             let last_contact = self.follower(id).filter(|follower| follower.linked);
             let last_contact = last_contact.and_then(|follower| follower.progress.last_contact);
