@@ -26,6 +26,8 @@ use args::{Args, Command};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    // Huge pages take memory and save no time.
+    mimalloc::option_set(mimalloc::sys::mi_option_allow_thp, 0);
     let ended = match Args::parse().command {
         Command::Run(args) => run::run(&args),
         Command::Replay(args) => run::replay(&args),
