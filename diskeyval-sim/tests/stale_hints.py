@@ -1,4 +1,5 @@
-"""Checks what `sim mutants` does with a stale hint. Only the build of `cargo sim` has mutants, so no Rust test can.
+"""Checks what `sim mutants` does with a stale hint. Only the build of `cargo sim` has mutants, so
+no Rust test can.
 
 Usage: python3 stale_hints.py SIM
 """

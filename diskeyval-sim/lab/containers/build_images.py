@@ -2,8 +2,9 @@
 
     python3 build_images.py DIRECTORY RELEASED [IMAGE[=PROGRAM]...]
 
-RELEASED is the command of the last release. Each image (diskeyval, released, shop, pause) becomes DIRECTORY/IMAGE.tar.
-With PROGRAM, the image diskeyval or shop gets that file, and nothing is compiled for it.
+RELEASED is the command of the last release. Each image (diskeyval, released, shop, pause) becomes
+DIRECTORY/IMAGE.tar. With PROGRAM, the image diskeyval or shop gets that file, and nothing is
+compiled for it.
 """
 
 import os
@@ -57,17 +58,24 @@ def import_compiler(directory: Path) -> None:
         f"""
         cp {directory}/compiler.tar rust.tar
         tar -rf rust.tar -C {directory} rust/bin rust/lib -C {directory}/crates .cargo vendor
-        docker import --change 'ENV PATH=/rust/bin:/usr/bin CARGO_HOME=/.cargo CARGO_BUILD_JOBS={jobs}' rust.tar local-rust
+        docker import \
+            --change 'ENV PATH=/rust/bin:/usr/bin CARGO_HOME=/.cargo CARGO_BUILD_JOBS={jobs}' \
+            rust.tar local-rust
     """,
         seconds=HOUR,
     )
 
 
 def skip_compiler(program: Path) -> str:
-    """Returns the name of an image in which `program` is installed already, and `cargo` does nothing."""
+    """Returns the name of an image in which `program` is installed already, and `cargo` does
+    nothing.
+    """
     sh(f"""
-        for name in diskeyval axum_service; do install -D {program} prebuilt/installed/bin/$name; done
-        printf 'FROM local-base\nCOPY installed /installed\nRUN ln -s true /usr/bin/cargo' | docker build --tag prebuilt --file - prebuilt
+        for name in diskeyval axum_service; do
+            install -D {program} prebuilt/installed/bin/$name
+        done
+        printf 'FROM local-base\nCOPY installed /installed\nRUN ln -s true /usr/bin/cargo' |
+            docker build --tag prebuilt --file - prebuilt
     """)
     return "prebuilt"
 
@@ -102,10 +110,13 @@ def main() -> None:
         "released": f"""
             docker load --input {directory}/diskeyval.tar
             install -D {released} released/diskeyval
-            printf 'FROM diskeyval\nCOPY diskeyval /usr/bin/' | docker build --tag released --file - released
+            printf 'FROM diskeyval\nCOPY diskeyval /usr/bin/' |
+                docker build --tag released --file - released
         """,
         # It holds the namespaces of a pod.
-        "pause": """printf 'FROM local-base\nENTRYPOINT ["sleep", "infinity"]' | docker build --tag pause -""",
+        "pause": """
+            printf 'FROM local-base\nENTRYPOINT ["sleep", "infinity"]' | docker build --tag pause -
+        """,
         "shop": f"""
             docker load --input {directory}/diskeyval.tar
             cd {REPOSITORY}

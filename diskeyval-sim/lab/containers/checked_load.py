@@ -25,7 +25,9 @@ def voters(status: Status) -> list[Status]:
 
 
 def settled(statuses: list[Status], count: int, accepted: set[str]) -> list[Status]:
-    """Returns the statuses if these replicas, and no others, are one cluster of three voters with only `accepted` problems."""
+    """Returns the statuses if these replicas, and no others, are one cluster of three voters with
+    only `accepted` problems.
+    """
     if (
         len(statuses) != count
         or len({(status["clusterId"], status["leader"]) for status in statuses}) != 1
@@ -68,7 +70,9 @@ class Load(ABC):
 
     @abstractmethod
     def audit(self, replicas: list[Address]) -> bool:
-        """Asserts that these replicas have all acknowledged writes. Returns `True`, or raises `Failed` to be repeated."""
+        """Asserts that these replicas have all acknowledged writes. Returns `True`, or raises
+        `Failed` to be repeated.
+        """
 
     def settle(self, count: int = 3) -> list[Status]:
         return until(
@@ -111,7 +115,8 @@ class Load(ABC):
         until("the audit ends", lambda: self.audit(replicas))
         pause = max(later - earlier for earlier, later in itertools.pairwise(times))
         say(
-            f"{name}: {len(times)} writes, none lost; longest pause {pause:.1f} s; errors: {dict(errors) or 'none'}"
+            f"{name}: {len(times)} writes, none lost; longest pause {pause:.1f} s; errors: "
+            f"{dict(errors) or 'none'}"
         )
         assert outage or pause < LONGEST_PAUSE, "the cluster should have kept serving"
 

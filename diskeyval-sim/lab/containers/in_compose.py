@@ -2,7 +2,8 @@
 
     python3 in_compose.py DIRECTORY PART
 
-DIRECTORY is that of build_images.py. The parts are restarts, faults, data, loss, upgrades, mixed, image and swarm.
+DIRECTORY is that of build_images.py. The parts are restarts, faults, data, loss, upgrades, mixed,
+image and swarm.
 """
 
 import json
@@ -95,7 +96,8 @@ def scale_to_12(load: RedisLoad) -> None:
         load.settle(12)
         load.entrances = PORTS[2:]
         sh(
-            "docker stop diskeyval-node1-1 diskeyval-node2-1; docker start diskeyval-node1-1 diskeyval-node2-1"
+            "docker stop diskeyval-node1-1 diskeyval-node2-1; "
+            "docker start diskeyval-node1-1 diskeyval-node2-1"
         )
         load.settle(12)
         load.entrances = PORTS
@@ -151,7 +153,8 @@ def faults() -> None:
         load.progress()
         # Another container takes its address.
         sh(
-            "docker run --detach --name other --network diskeyval_default --entrypoint sleep diskeyval infinity"
+            "docker run --detach --name other --network diskeyval_default "
+            "--entrypoint sleep diskeyval infinity"
         )
         sh(f"docker network connect --alias node diskeyval_default {victim}")
     load.audit(PORTS)
@@ -226,14 +229,17 @@ def upgrades() -> None:
 
 
 def mixed() -> None:
-    """Upgrades the named replicas while extra ones wait for their places, so that they come back as observers."""
+    """Upgrades the named replicas while extra ones wait for their places, so that they come back as
+    observers.
+    """
     load = first_lines()
     scale_to_15 = task("Scale to 12").replace("extra=9", "extra=12")
     with load.case("upgrade beside 12 extra replicas", 15):
         sh(scale_to_15)
         load.settle(15)
         sh(
-            "printf 'FROM diskeyval\nLABEL release=next' | DOCKER_BUILDKIT=0 docker build --tag diskeyval -"
+            "printf 'FROM diskeyval\nLABEL release=next' | DOCKER_BUILDKIT=0 docker build "
+            "--tag diskeyval -"
         )
         sh(manual("--no-deps"))
         assert {inspect(container)["Image"] for container in containers("node")} == {
@@ -257,7 +263,8 @@ def mixed() -> None:
         sh(task("Scale to 12").replace("extra=9", "extra=3"))
         load.settle(6)
         sh(
-            "for node in node1 node2 node3; do docker compose up --detach --wait --no-deps --force-recreate $node; done"
+            "for node in node1 node2 node3; do docker compose up --detach --wait --no-deps "
+            "--force-recreate $node; done"
         )
         wait_for_lasting_voters()
         sh("docker compose kill extra")
@@ -280,7 +287,8 @@ def image() -> None:
         ("a mounted file", f"--volume {file}:/etc/diskeyval.json:ro", "/data"),
     ):
         sh(
-            f"docker create --name single --read-only --health-interval 1s --env DISKEYVAL_SECRET={secret} {options} diskeyval"
+            "docker create --name single --read-only --health-interval 1s "
+            f"--env DISKEYVAL_SECRET={secret} {options} diskeyval"
         )
         for started, command, answer in (
             ("ok", "set greeting hello", "ok"),
@@ -314,7 +322,9 @@ def swarm() -> None:
         return containers("diskeyval")
 
     def gateway_addresses() -> list[Address]:
-        """Returns the addresses of the tasks outside the overlay network, which the sandbox cannot reach."""
+        """Returns the addresses of the tasks outside the overlay network, which the sandbox cannot
+        reach.
+        """
         links = inspect("docker_gwbridge")["Containers"]
         return [(links[inspect(name)["Id"]]["IPv4Address"].split("/")[0], 6379) for name in tasks()]
 
@@ -345,12 +355,15 @@ def main() -> None:
     enter(directory / "logs" / sys.argv[2])
     start_docker()
     sh(
-        f"docker load --input {directory}/diskeyval.tar; docker load --input {directory}/released.tar"
+        f"docker load --input {directory}/diskeyval.tar; docker load "
+        f"--input {directory}/released.tar"
     )
     start(
         "containers",
         """docker events --filter event=start --format '{{.Actor.Attributes.name}} {{.Time}}' |
-        while read -r name time; do docker logs --follow --since $time $name &>> logs/$name.log & done""",
+        while read -r name time; do
+            docker logs --follow --since $time $name &>> logs/$name.log &
+        done""",
     )
     os.chdir("docs")
     parts[sys.argv[2]]()

@@ -2,8 +2,8 @@
 
     python3 in_kubernetes.py DIRECTORY PART
 
-DIRECTORY is that of build_images.py. The parts are statefulset and backups, and for the model service deployment, scaling
-and machines.
+DIRECTORY is that of build_images.py. The parts are statefulset and backups, and for the model
+service deployment, scaling and machines.
 """
 
 import json
@@ -119,12 +119,15 @@ def send(signal: str, name: str) -> None:
     pod = get(f"pod {name}")
     container = pod["status"]["containerStatuses"][0]["containerID"].split("/")[-1]
     sh(
-        f"ctr --address {pod['spec']['nodeName']}/containerd.sock --namespace k8s.io tasks kill --signal {signal} {container}"
+        f"ctr --address {pod['spec']['nodeName']}/containerd.sock --namespace k8s.io tasks kill "
+        f"--signal {signal} {container}"
     )
 
 
 def lose(names: list[str]) -> None:
-    """Deletes pods without a handover. The shortest grace period is long enough for one, so they are frozen first."""
+    """Deletes pods without a handover. The shortest grace period is long enough for one, so they
+    are frozen first.
+    """
     for name in names:
         send("STOP", name)
     sh(f"kubectl delete pods {' '.join(names)} --grace-period 1")
@@ -197,7 +200,8 @@ def backups(images: list[Path]) -> None:
         *_, newest, recent = listed = sh(manual("ls /backups")).splitlines()
         assert recent == "recent.dkv" and "old.dkv" not in listed, listed
         sh(
-            f"kubectl cp diskeyval-backups:/backups/{newest} copy; kubectl cp copy diskeyval-backups:/backups/0-{newest}"
+            f"kubectl cp diskeyval-backups:/backups/{newest} copy; "
+            f"kubectl cp copy diskeyval-backups:/backups/0-{newest}"
         )
         with load.case("an empty backup deletes nothing"):
             fails(f"BACKUP={recent}\n" + manual("restore.yaml"))
@@ -231,7 +235,8 @@ def deployment(images: list[Path]) -> None:
         victim = leader(load)
         send("KILL", victim["pod"])
         sh(
-            f"kubectl wait --timeout 3m --for 'jsonpath={{.status.containerStatuses[0].restartCount}}=1' pod/{victim['pod']}"
+            "kubectl wait --timeout 3m --for "
+            f"'jsonpath={{.status.containerStatuses[0].restartCount}}=1' pod/{victim['pod']}"
         )
         assert victim["nodeId"] in {status["nodeId"] for status in load.settle()}
         sh("""kubectl exec deployment/shop -- diskeyval ctl --data /data backup - |
@@ -244,7 +249,8 @@ def deployment(images: list[Path]) -> None:
         sh("kubectl rollout status deployment shop")
     with load.case("rollback to the revision that has founded the cluster"):
         sh(
-            "kubectl rollout undo deployment shop --to-revision 1; kubectl rollout status deployment shop"
+            "kubectl rollout undo deployment shop --to-revision 1; "
+            "kubectl rollout status deployment shop"
         )
     lose_all_pods(load)
 
@@ -273,11 +279,13 @@ def scaling(images: list[Path]) -> None:
         for status in load.settle(12):
             if status["standing"]["is"] == "member":
                 sh(
-                    f"kubectl annotate pod {status['pod']} controller.kubernetes.io/pod-deletion-cost=-1"
+                    f"kubectl annotate pod {status['pod']} "
+                    "controller.kubernetes.io/pod-deletion-cost=-1"
                 )
         scale("deployment", "shop", 3)
         say(
-            f"the voters went first; the pods are on {[pod['spec']['nodeName'] for pod in pods('shop')]}"
+            "the voters went first; the pods are on "
+            f"{[pod['spec']['nodeName'] for pod in pods('shop')]}"
         )
     with load.case("eviction of the leader"):
         sh(drain(leader(load)["machine"]))
@@ -286,7 +294,9 @@ def scaling(images: list[Path]) -> None:
 
 
 def machines(images: list[Path]) -> None:
-    """Scales without zones, as in a cluster with the default feature gates. The votes begin on one machine."""
+    """Scales without zones, as in a cluster with the default feature gates. The votes begin on one
+    machine.
+    """
     load = install_shop()
     grow_to_three_machines(images)
     with load.case("scaling to 11 without zones", 11):

@@ -1,4 +1,5 @@
-"""Installs the Debian package and the archive of `.ci/package`, each in a new container without Rust and without a network.
+"""Installs the Debian package and the archive of `.ci/package`, each in a new container without
+Rust and without a network.
 
     python3 install_package.py DIRECTORY DIST
 
@@ -18,7 +19,8 @@ INSTALLATIONS = {
         dpkg --field /dist/*.deb Depends | grep 'libc6 (>= '
         dpkg --install /dist/*.deb
         source /usr/share/bash-completion/completions/diskeyval
-        test -s /usr/share/zsh/vendor-completions/_diskeyval -a -s /usr/share/fish/vendor_completions.d/diskeyval.fish
+        test -s /usr/share/zsh/vendor-completions/_diskeyval \
+            -a -s /usr/share/fish/vendor_completions.d/diskeyval.fish
     """,
     "archive": """
         tar -xzf /dist/*.tar.gz
@@ -30,7 +32,10 @@ INSTALLATIONS = {
     """,
 }
 
-CONFIG = '{"nodeId": "n1", "host": "127.0.0.1", "port": 8050, "secret": {"file": "/etc/diskeyval/secret"}}'
+CONFIG = (
+    '{"nodeId": "n1", "host": "127.0.0.1", "port": 8050, '
+    '"secret": {"file": "/etc/diskeyval/secret"}}'
+)
 
 
 def check(container: str, dist: Path) -> None:
@@ -50,7 +55,8 @@ def check(container: str, dist: Path) -> None:
             inside(command, f"--user {user} {options}")
 
     sh(
-        f"docker run --detach --name {container} --network none --volume {dist}:/dist:ro base sleep infinity"
+        f"docker run --detach --name {container} --network none "
+        f"--volume {dist}:/dist:ro base sleep infinity"
     )
     inside(
         f"(cd /dist; sha256sum --check SHA256SUMS){INSTALLATIONS[container]}complete -p diskeyval"
@@ -58,7 +64,8 @@ def check(container: str, dist: Path) -> None:
     say(inside("diskeyval demo", "--user nobody"))
 
     inside(f"""
-        systemd-analyze verify diskeyval@n1.service diskeyval-backup@n1.service diskeyval-backup@n1.timer
+        systemd-analyze verify diskeyval@n1.service diskeyval-backup@n1.service \
+            diskeyval-backup@n1.timer
         systemctl enable diskeyval@n1 diskeyval-backup@n1.timer
         diskeyval secret | install -o diskeyval -m 400 /dev/stdin /etc/diskeyval/secret
         echo '{CONFIG}' > /etc/diskeyval/n1.json
@@ -89,7 +96,8 @@ def main() -> None:
     enter(directory / "logs/package")
     start_docker()
     sh(
-        f"docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' {directory}/systemd.tar base"
+        "docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' "
+        f"{directory}/systemd.tar base"
     )
     for container in INSTALLATIONS:
         check(container, dist)

@@ -1,6 +1,8 @@
-"""A real Kubernetes cluster in the sandbox. Each machine is a network namespace with its own kubelet and containerd.
+"""A real Kubernetes cluster in the sandbox. Each machine is a network namespace with its own
+kubelet and containerd.
 
-The sandbox itself routes between the machines, and runs the control plane, CoreDNS, kube-proxy and the clients.
+The sandbox itself routes between the machines, and runs the control plane, CoreDNS, kube-proxy and
+the clients.
 """
 
 import json
@@ -34,9 +36,11 @@ def start_control_plane() -> None:
         ip link set machines up
         ip route add {SERVICES} dev machines
         sysctl net.ipv4.ip_forward=1
-        openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=api -addext subjectAltName=IP:{ROUTER} -keyout key.pem -out api.pem
+        openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=api -addext subjectAltName=IP:{ROUTER} \
+            -keyout key.pem -out api.pem
         echo {token},admin,admin,system:masters > tokens
-        kubectl config set-cluster local --server https://{ROUTER}:6443 --certificate-authority api.pem --embed-certs
+        kubectl config set-cluster local --server https://{ROUTER}:6443 \
+            --certificate-authority api.pem --embed-certs
         kubectl config set-credentials admin --token {token}
         kubectl config set-context local --cluster local --user admin
         kubectl config use-context local
@@ -46,8 +50,9 @@ def start_control_plane() -> None:
     start(
         "apiserver",
         f"""exec kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address {ROUTER} \
-        --tls-cert-file api.pem --tls-private-key-file key.pem --token-auth-file tokens --authorization-mode RBAC \
-        --service-account-issuer https://{ROUTER} --service-account-key-file key.pem --service-account-signing-key-file key.pem \
+        --tls-cert-file api.pem --tls-private-key-file key.pem --token-auth-file tokens \
+        --authorization-mode RBAC --service-account-issuer https://{ROUTER} \
+        --service-account-key-file key.pem --service-account-signing-key-file key.pem \
         --service-cluster-ip-range {SERVICES} --kubelet-preferred-address-types InternalIP \
         --feature-gates PodTopologyLabelsAdmission=true,SizeBasedListCostEstimate=false""",
     )
@@ -61,8 +66,8 @@ def start_control_plane() -> None:
     # These limits of conntrack are those of the whole kernel, so they stay as they are.
     start(
         "proxy",
-        f"""exec kube-proxy --kubeconfig .kube/config --hostname-override m1 --bind-address {ROUTER} \
-        --oom-score-adj 0 --conntrack-max-per-core 0""",
+        f"""exec kube-proxy --kubeconfig .kube/config --hostname-override m1 \
+        --bind-address {ROUTER} --oom-score-adj 0 --conntrack-max-per-core 0""",
     )
     Path("Corefile").write_text(f""".:53 {{
         bind {ROUTER}
@@ -170,8 +175,11 @@ def add_machine(number: int, images: list[Path]) -> None:
         mount -t tmpfs lib /var/lib
         mount -t tmpfs log /var/log
         # A kubelet changes settings of the whole kernel, so it gets copies of them.
-        for settings in /proc/sys/kernel /proc/sys/vm; do mount --bind -o ro $settings $settings; done
-        for setting in /proc/sys/{{vm/{{overcommit_memory,panic_on_oom}},kernel/{{panic,panic_on_oops,keys/root_max*}}}}; do
+        for settings in /proc/sys/kernel /proc/sys/vm; do
+            mount --bind -o ro $settings $settings
+        done
+        for setting in /proc/sys/vm/{{overcommit_memory,panic_on_oom}} \
+            /proc/sys/kernel/{{panic,panic_on_oops,keys/root_max*}}; do
             cat $setting > /run/$(basename $setting)
             mount --bind /run/$(basename $setting) $setting
         done
@@ -184,8 +192,8 @@ def add_machine(number: int, images: list[Path]) -> None:
             image=$($ctr images list --quiet | grep /$(basename $file .tar):latest)
             $ctr images tag $image ${{image%latest}}1
         done
-        exec kubelet --config {home}/kubelet.json --kubeconfig .kube/config --root-dir {home}/kubelet \
-            --hostname-override {name} --node-ip {address}
+        exec kubelet --config {home}/kubelet.json --kubeconfig .kube/config \
+            --root-dir {home}/kubelet --hostname-override {name} --node-ip {address}
     """)
     start(name, f"exec nsenter --net=/run/netns/{name} unshare --mount bash -e {home}/boot")
     create(*(volume(home / f"volume{index}", name) for index in range(10)))

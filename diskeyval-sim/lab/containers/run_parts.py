@@ -1,8 +1,10 @@
-"""Runs parts of the checks side by side, with the images that build_images.py has left in DIRECTORY.
+"""Runs parts of the checks side by side, with the images that build_images.py has left in
+DIRECTORY.
 
     python3 run_parts.py DIRECTORY [PART...]
 
-Without PART it runs all. CONTAINER_JOBS says how many run at once (default: 5). Each writes to DIRECTORY/logs/PART.log.
+Without PART it runs all. CONTAINER_JOBS says how many run at once (default: 5). Each writes to
+DIRECTORY/logs/PART.log.
 """
 
 import os
@@ -50,7 +52,8 @@ def main() -> None:
         results = list(pool.map(partial(passes, Path(sys.argv[1])), parts))
     if failed := [part for part, passed in zip(parts, results, strict=True) if not passed]:
         sys.exit(
-            f"some parts have failed; to repeat them: python3 {sys.argv[0]} {sys.argv[1]} {' '.join(failed)}"
+            "some parts have failed; to repeat them: "
+            f"python3 {sys.argv[0]} {sys.argv[1]} {' '.join(failed)}"
         )
 
 

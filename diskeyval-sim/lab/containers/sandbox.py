@@ -1,4 +1,6 @@
-"""Runs a check in namespaces of its own: it has no route out, and no process, mount or firewall rule outlives it."""
+"""Runs a check in namespaces of its own: it has no route out, and no process, mount or firewall
+rule outlives it.
+"""
 
 import os
 import re
@@ -45,7 +47,8 @@ def sh(script: str, stdin: str = "", seconds: float = 300) -> str:
     )
     if done.returncode:
         raise Failed(
-            f"`{script}` has ended with {done.returncode}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
+            f"`{script}` has ended with "
+            f"{done.returncode}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
         )
     return done.stdout.strip()
 

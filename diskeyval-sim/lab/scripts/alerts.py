@@ -1,9 +1,10 @@
-"""A normal life of a cluster fires no alert and logs no warning. Each trouble raises its alert, which ends with it.
+"""A normal life of a cluster fires no alert and logs no warning. Each trouble raises its alert,
+which ends with it.
 
 Usage: alerts.py RELEASED DISKEYVAL [--prometheus]. RELEASED is the command of the last release.
 
-Real scrapes go to `promtool`, stretched in time. With `--prometheus`, only the normal life runs: for ten minutes, under
-a real Prometheus, and with the default timeouts. That needs an idle machine.
+Real scrapes go to `promtool`, stretched in time. With `--prometheus`, only the normal life runs:
+for ten minutes, under a real Prometheus, and with the default timeouts. That needs an idle machine.
 """
 
 import contextlib
@@ -39,7 +40,9 @@ OF_A_BUSY_MACHINE = re.compile("the disk is slow|an fsync takes|too little CPU")
 
 
 class Scrapes:
-    """The metrics of some nodes over time. Each real scrape stands for several that are 15 s apart."""
+    """The metrics of some nodes over time. Each real scrape stands for several that are 15 s
+    apart.
+    """
 
     def __init__(self, cluster: Cluster, nodes: range = range(3)) -> None:
         self.cluster, self.nodes, self.count = cluster, nodes, 0
@@ -206,7 +209,10 @@ def real_life(cluster: Cluster, released: str) -> None:
     (cluster.directory / "prometheus.yml").write_text(json.dumps(config))
     # The default storage may hold the cluster of an earlier run, and a new cluster id raises an
     # alert.
-    arguments = f"--config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address=127.0.0.1:{port}"
+    arguments = (
+        "--config.file=prometheus.yml --storage.tsdb.path=tsdb "
+        f"--web.listen-address=127.0.0.1:{port}"
+    )
     cluster.start("prometheus", *arguments.split())
 
     def query(text: str) -> list[dict[str, object]]:
@@ -229,7 +235,8 @@ def real_life(cluster: Cluster, released: str) -> None:
         sys.exit(f"a normal life has fired {fired}")
     expect_no_warning(cluster, None)
     print(
-        f"{next(rounds)} rounds of work in {time.monotonic() - began:.0f} s: no alert, and no warning"
+        f"{next(rounds)} rounds of work in {time.monotonic() - began:.0f} s: no alert, "
+        "and no warning"
     )
 
 
@@ -429,10 +436,15 @@ def troubles(cluster: Cluster) -> set[str]:
 
 
 def expiring_client(cluster: Cluster) -> set[str]:
-    """The certificate of a remote client ends, and is renewed. Those of a secret never end, so this needs a CA."""
+    """The certificate of a remote client ends, and is renewed. Those of a secret never end, so this
+    needs a CA.
+    """
     cluster.run(cluster.program, "certs", "--dir", "certs", "n1", "--client", "web")
     listen, monitor = (f"127.0.0.1:{ports[0]}" for ports in (cluster.peers, cluster.monitors))
-    arguments = f"node --temporary --id n1 --certs certs --allow-client web --listen {listen} --monitor {monitor} --control 0.sock"
+    arguments = (
+        "node --temporary --id n1 --certs certs --allow-client web "
+        f"--listen {listen} --monitor {monitor} --control 0.sock"
+    )
     cluster.nodes[0] = cluster.start(cluster.program, *arguments.split(), *PATIENT, log="node-0")
     cluster.settle()
     extensions = "subjectAltName=URI:spiffe://diskeyval/client/web\nextendedKeyUsage=clientAuth\n"
@@ -467,7 +479,10 @@ def shipped_alerts() -> set[str]:
 
 
 def raised_by_rule_tests() -> set[str]:
-    pattern = r"alertname: Diskeyval(\w+)\s+eval_time: \S+\s+exp_alerts|labels: '\{alertname=\"Diskeyval(\w+)"
+    pattern = (
+        r"alertname: Diskeyval(\w+)\s+eval_time: \S+\s+exp_alerts"
+        r"|labels: '\{alertname=\"Diskeyval(\w+)"
+    )
     return {"".join(match) for match in re.findall(pattern, RULE_TESTS.read_text())}
 
 

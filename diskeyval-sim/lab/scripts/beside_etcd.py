@@ -1,7 +1,9 @@
-"""Measures failover, and the cost of an idle cluster, beside etcd: `python3 beside_etcd.py PATH/TO/diskeyval-lab`.
+"""Measures failover, and the cost of an idle cluster, beside etcd:
+`python3 beside_etcd.py PATH/TO/diskeyval-lab`.
 
-Both have three durable members and their default timeouts. Needs Linux, etcd, and the ports 23701 to 23703 of loopback.
-A lost machine is a leader that SIGSTOP has frozen: it is silent, and its connections stay open.
+Both have three durable members and their default timeouts. Needs Linux, etcd, and the ports 23701
+to 23703 of loopback. A lost machine is a leader that SIGSTOP has frozen: it is silent, and its
+connections stay open.
 """
 
 import json
@@ -115,7 +117,8 @@ def show_idle(name: str, processes: list[Process]) -> None:
     after = used(processes)
     seconds, wake_ups = ((after[at] - before[at]) / IDLE_SECONDS for at in (0, 1))
     print(
-        f"{name}, idle: {seconds * 60:.2f} processor seconds a minute, {wake_ups:.0f} wake-ups a second, {after[2]:.0f} MiB"
+        f"{name}, idle: {seconds * 60:.2f} processor seconds a minute, "
+        f"{wake_ups:.0f} wake-ups a second, {after[2]:.0f} MiB"
     )
 
 
@@ -128,7 +131,8 @@ def main(program: str) -> None:
     )
     ours = json.loads(report.stdout.splitlines()[-1])
     print(
-        f"diskeyval, crash: median {ours['median_ms']:.0f} ms, worst {ours['worst_ms']:.0f} ms of 20"
+        f"diskeyval, crash: median {ours['median_ms']:.0f} ms, "
+        f"worst {ours['worst_ms']:.0f} ms of 20"
     )
     show_pauses("etcd, crash", lambda: failover_of_etcd(signal.SIGKILL))
     show_pauses("diskeyval, lost machine", lambda: lost_machine_of_diskeyval(program))

@@ -1,4 +1,5 @@
-"""Measures the Redis port of a leader and Redis in alternation: `python3 beside_redis.py PATH/TO/diskeyval`.
+"""Measures the Redis port of a leader and Redis in alternation:
+`python3 beside_redis.py PATH/TO/diskeyval`.
 
 Needs Linux, redis-server and a C compiler.
 """

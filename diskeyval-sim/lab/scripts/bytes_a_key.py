@@ -1,6 +1,8 @@
-"""Measures the resident bytes of a key, beside Valkey and etcd: `python3 bytes_a_key.py PATH/TO/diskeyval [KEYS]`.
+"""Measures the resident bytes of a key, beside Valkey and etcd:
+`python3 bytes_a_key.py PATH/TO/diskeyval [KEYS]`.
 
-Each store is one durable process. Keys have 16 bytes and values 100. Needs Linux, valkey-server, etcd, and the ports 23701 and 23702 of loopback.
+Each store is one durable process. Keys have 16 bytes and values 100. Needs Linux, valkey-server,
+etcd, and the ports 23701 and 23702 of loopback.
 """
 
 import base64
@@ -57,7 +59,10 @@ def commands(diskeyval: str) -> tuple[str, str, str]:
     return (
         f"{find_program(diskeyval)} node --alone --data data --redis 127.0.0.1:{PORT}",
         f"valkey-server --bind 127.0.0.1 --port {PORT}",
-        f"etcd --listen-client-urls {urls} --advertise-client-urls {urls} --listen-peer-urls http://127.0.0.1:{PORT + 1}",
+        (
+            f"etcd --listen-client-urls {urls} --advertise-client-urls {urls} "
+            f"--listen-peer-urls http://127.0.0.1:{PORT + 1}"
+        ),
     )
 
 
@@ -99,7 +104,10 @@ def measure(
         restarted = resident()
         for salt in (1, 2):
             write(scattered(salt), has_ttl)
-        return f"{(restarted - empty) // KEYS} after a restart, {(resident() - empty) // KEYS} overwritten"
+        return (
+            f"{(restarted - empty) // KEYS} after a restart, "
+            f"{(resident() - empty) // KEYS} overwritten"
+        )
 
 
 def main() -> None:

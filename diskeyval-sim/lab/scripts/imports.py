@@ -1,4 +1,5 @@
-"""Imports 100,000 keys from a real etcd and from a real Redis into three nodes, and compares them at another node.
+"""Imports 100,000 keys from a real etcd and from a real Redis into three nodes, and compares them
+at another node.
 
     python3 imports.py DISKEYVAL
 

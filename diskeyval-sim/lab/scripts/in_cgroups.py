@@ -2,10 +2,12 @@
 
     python3 in_cgroups.py DISKEYVAL [SECONDS]
 
-Values change their size, keys are deleted at random, large hashes are patched, nodes restart, and every reading command of `ctl`
-runs in the cgroup of its node. It fails if a node ends, or if a write is refused for memory below half of the quota.
+Values change their size, keys are deleted at random, large hashes are patched, nodes restart, and
+every reading command of `ctl` runs in the cgroup of its node. It fails if a node ends, or if a
+write is refused for memory below half of the quota.
 
-It needs the right to create cgroups: below its own in version 1, or below the directory in PARENT_CGROUP.
+It needs the right to create cgroups: below its own in version 1, or below the directory in
+PARENT_CGROUP.
 """
 
 import itertools
@@ -46,9 +48,10 @@ SIZES = [
     300,
 ]
 READS = [
-    "state", 'keys ""', 'export ""', "backup -", "record -", "scan k", "count k", "get h0", "get --raw h1", "getlocal h2", "ttl h0",
-    "changes h now 1", "largest", "slow", "locks", "health", "status", "members", "peers", "leader", "metrics", "help",
-    "usage", "clients", "history h0",
+    "state", 'keys ""', 'export ""', "backup -", "record -", "scan k", "count k", "get h0",
+    "get --raw h1", "getlocal h2", "ttl h0", "changes h now 1", "largest", "slow", "locks",
+    "health", "status", "members", "peers", "leader", "metrics", "help", "usage", "clients",
+    "history h0",
 ]  # fmt: skip
 
 over = threading.Event()

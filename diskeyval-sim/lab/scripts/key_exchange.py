@@ -1,4 +1,5 @@
-"""Shows the key exchange that a command negotiates, and that it forms a cluster with a command that has only classical ones.
+"""Shows the key exchange that a command negotiates, and that it forms a cluster with a command that
+has only classical ones.
 
     python3 key_exchange.py POST_QUANTUM CLASSICAL
 
@@ -30,7 +31,9 @@ def group_of(record: bytes) -> str:
 
 
 def negotiate(commands: list[str]) -> set[str]:
-    """Runs a cluster with one node of each command, until each node has taken a write. Returns the groups of its connections."""
+    """Runs a cluster with one node of each command, until each node has taken a write. Returns the
+    groups of its connections.
+    """
     with Cluster(commands[0], ports=[], is_fixed=True, is_proxied=True) as cluster:
         for node, command in enumerate(commands):
             cluster.start_node(node, command=[command])

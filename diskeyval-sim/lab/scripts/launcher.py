@@ -1,4 +1,6 @@
-"""Starts the processes of all trials and benchmarks: any program, clusters of the command, and etcd."""
+"""Starts the processes of all trials and benchmarks: any program, clusters of the command, and
+etcd.
+"""
 
 import contextlib
 import http.client
@@ -57,7 +59,9 @@ def find_program(name: str) -> str:
 
 
 def environment(variables: dict[str, str] | None = None) -> dict[str, str]:
-    """Returns the variables of a process. Those of the user must not lead it to a real cluster or directory."""
+    """Returns the variables of a process. Those of the user must not lead it to a real cluster or
+    directory.
+    """
     return {
         name: value for name, value in os.environ.items() if not name.startswith("DISKEYVAL_")
     } | (variables or {})
@@ -66,7 +70,9 @@ def environment(variables: dict[str, str] | None = None) -> dict[str, str]:
 def launch(
     words: Sequence[object], log: Path, variables: dict[str, str] | None = None, **options: Any
 ) -> Process:
-    """Starts a program. Unless `options` has other streams, it has no input, and its output goes to the log."""
+    """Starts a program. Unless `options` has other streams, it has no input, and its output goes to
+    the log.
+    """
     with log.open("ab") as file:
         defaults: dict[str, Any] = {
             "stdin": subprocess.DEVNULL,
@@ -86,7 +92,9 @@ def strike(process: Process, fault: signal.Signals) -> None:
 
 
 class Launcher(contextlib.ExitStack):
-    """A temporary directory, and the processes that run in it. They are killed at the end of the `with` block."""
+    """A temporary directory, and the processes that run in it. They are killed at the end of the
+    `with` block.
+    """
 
     def __init__(self, parent: str | None = None) -> None:
         super().__init__()
@@ -139,8 +147,10 @@ class Launcher(contextlib.ExitStack):
         members = ",".join(f"n{member}={peer}" for member, peer in enumerate(peers))
         processes = []
         for member, (port, peer) in enumerate(zip(ports, peers, strict=True)):
-            options = f"--name n{member} --initial-cluster {members} --listen-peer-urls {peer} --initial-advertise-peer-urls {peer}"
-            options += f" --listen-client-urls http://127.0.0.1:{port} --advertise-client-urls http://127.0.0.1:{port}"
+            options = f"--name n{member} --initial-cluster {members}"
+            options += f" --listen-peer-urls {peer} --initial-advertise-peer-urls {peer}"
+            options += f" --listen-client-urls http://127.0.0.1:{port}"
+            options += f" --advertise-client-urls http://127.0.0.1:{port}"
             processes.append(self.start("etcd", *options.split(), log="etcd"))
         return processes
 
@@ -187,10 +197,12 @@ class Proxy:
 
 
 class Cluster(Launcher):
-    """Up to four nodes of the command, `r0` to `r3`. Each has a directory, unless the options have `--temporary`.
+    """Up to four nodes of the command, `r0` to `r3`. Each has a directory, unless the options have
+    `--temporary`.
 
-    They are replicas that discover each other, and wait for `ctl init`. With `is_fixed`, they are three fixed members that bootstrap by
-    themselves, and `is_proxied` puts a proxy between any two. Each node opens the `ports`.
+    They are replicas that discover each other, and wait for `ctl init`. With `is_fixed`, they are
+    three fixed members that bootstrap by themselves, and `is_proxied` puts a proxy between any two.
+    Each node opens the `ports`.
     """
 
     def __init__(
@@ -255,7 +267,8 @@ class Cluster(Launcher):
 
     def start_node(self, node: int, *more: str, command: Sequence[str] | None = None) -> None:
         """Starts a node. `command` takes the place of the program."""
-        words = f"node --id r{node} --secret-file secret --allow-client web --control {node}.sock --listen 127.0.0.1:{self.peers[node]}"
+        words = f"node --id r{node} --secret-file secret --allow-client web"
+        words += f" --control {node}.sock --listen 127.0.0.1:{self.peers[node]}"
         if "--temporary" not in self.options:
             words += f" --data data-{node}"
         for port in self.ports:

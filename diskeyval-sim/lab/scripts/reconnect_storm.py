@@ -2,9 +2,10 @@
 
     python3 reconnect_storm.py DISKEYVAL [--pause SECONDS]
 
-Three voters with a tenth of a core each serve 700 remote clients. Both followers pause, and each client writes meanwhile. The leader
-cannot tell that from a cut, and sends its clients to the others. All writes must succeed within 20 s, after at most three elections,
-and most handshakes must be finished.
+Three voters with a tenth of a core each serve 700 remote clients. Both followers pause, and each
+client writes meanwhile. The leader cannot tell that from a cut, and sends its clients to the
+others. All writes must succeed within 20 s, after at most three elections, and most handshakes must
+be finished.
 
 It needs the right to create cgroups, like `with_little_cpu.py`.
 """

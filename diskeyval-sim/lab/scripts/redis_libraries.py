@@ -1,12 +1,14 @@
-"""Starts three nodes and runs each program of the folder `redis` against them: `python3 redis_libraries.py PATH/TO/diskeyval [PROGRAM...]`.
+"""Starts three nodes and runs each program of the folder `redis` against them:
+`python3 redis_libraries.py PATH/TO/diskeyval [PROGRAM...]`.
 
-It installs the libraries for Python and Node.js into `target/redis-libraries`. Those for PHP are Debian's:
-`apt-get install php-cli php-redis php-laravel-framework`. Where npm is out of reach, `WITHOUT_NPM=1` leaves out the programs
-for Node.js, and names them.
+It installs the libraries for Python and Node.js into `target/redis-libraries`. Those for PHP are
+Debian's: `apt-get install php-cli php-redis php-laravel-framework`. Where npm is out of reach,
+`WITHOUT_NPM=1` leaves out the programs for Node.js, and names them.
 
-A program gets the three Redis ports as its arguments, and the three sentinel ports in `SENTINEL_PORTS`. When it prints `kill PORT`,
-`freeze PORT` or `cut PORT`, that happens to the node. When it prints `went-on LIBRARY`, the seconds since then are shown, and the
-node comes back. After each of these lines, it reads a line.
+A program gets the three Redis ports as its arguments, and the three sentinel ports in
+`SENTINEL_PORTS`. When it prints `kill PORT`, `freeze PORT` or `cut PORT`, that happens to the node.
+When it prints `went-on LIBRARY`, the seconds since then are shown, and the node comes back. After
+each of these lines, it reads a line.
 """
 
 import os

@@ -1,9 +1,10 @@
-"""Compiles and runs the programs that the last release shows in its READMEs, manual and examples, with today's libraries.
+"""Compiles and runs the programs that the last release shows in its READMEs, manual and examples,
+with today's libraries.
 
     python3 released_programs.py COMMIT      # of the last release
 
-The programs get the steps of the changelog, and no other change. They are linked with the libraries of `cargo test-all`, so no
-dependency is compiled again.
+The programs get the steps of the changelog, and no other change. They are linked with the libraries
+of `cargo test-all`, so no dependency is compiled again.
 """
 
 import json
@@ -142,12 +143,15 @@ def run(*command: str | Path) -> None:
         )
     if result.returncode != 0 or b"test result: ok. 0 passed; 0 failed; 0 ignored" in result.stdout:
         sys.exit(
-            f"{result.stdout.decode(errors='replace')}\nthis program of the last release fails, or has run no test"
+            f"{result.stdout.decode(errors='replace')}\nthis program of the last release fails, "
+            "or has run no test"
         )
 
 
 def run_alone(program: Path, command: str) -> None:
-    """Runs a replica as the README says for a laptop, until it has ended or written one of the counters of these programs."""
+    """Runs a replica as the README says for a laptop, until it has ended or written one of the
+    counters of these programs.
+    """
     with Launcher() as launcher:
         replica = launcher.start(program, variables={"DISKEYVAL_ALONE": "true"})
 

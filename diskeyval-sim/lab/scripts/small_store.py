@@ -1,7 +1,8 @@
-"""Measures the memory of a small busy store, beside Valkey and etcd: `python3 small_store.py PATH/TO/diskeyval`.
+"""Measures the memory of a small busy store, beside Valkey and etcd:
+`python3 small_store.py PATH/TO/diskeyval`.
 
-Each store is one durable process, in which 10,000 keys are overwritten. Keys have 16 bytes and values 100. Figures are anonymous
-resident memory. Needs what `bytes_a_key.py` needs.
+Each store is one durable process, in which 10,000 keys are overwritten. Keys have 16 bytes and
+values 100. Figures are anonymous resident memory. Needs what `bytes_a_key.py` needs.
 """
 
 import json
@@ -51,7 +52,10 @@ def measure(
             samples.append(anonymous_mib(process))
             compact()
         time.sleep(8)
-        return f"{empty} MiB empty, {max(samples)} at the peak, {anonymous_mib(process)} after the load"
+        return (
+            f"{empty} MiB empty, {max(samples)} at the peak, "
+            f"{anonymous_mib(process)} after the load"
+        )
 
 
 def main() -> None:

@@ -1,9 +1,12 @@
-"""Runs the drawn events of `demo --discover` for hours, and checks that two replicas that run throughout stop growing.
+"""Runs the drawn events of `demo --discover` for hours, and checks that two replicas that run
+throughout stop growing.
 
-    soak.py run LAB DIR       [--seed N] [--minutes M]    writes demo.log, samples.csv and exit-code to DIR, and checks them
-    soak.py check DIR                                     checks them again
+    soak.py run LAB DIR [--seed N] [--minutes M]    writes demo.log, samples.csv and exit-code to
+                                                    DIR, and checks them
+    soak.py check DIR                               checks them again
 
-LAB is the program `diskeyval-lab`. The demo checks that nothing is lost. docs/internals/testing.md describes the method.
+LAB is the program `diskeyval-lab`. The demo checks that nothing is lost. docs/internals/testing.md
+describes the method.
 """
 
 import argparse
@@ -53,7 +56,9 @@ def measure(pid: str) -> list[int]:
 
 
 def fill_table_of_deletions(diskeyval: str, pid: str) -> None:
-    """A cluster remembers its latest 65,536 deletions. That table would otherwise grow for two hours, like a leak."""
+    """A cluster remembers its latest 65,536 deletions. That table would otherwise grow for two
+    hours, like a leak.
+    """
     batch = [
         operation
         for nth in range(256)
@@ -148,7 +153,8 @@ def check(results: Path) -> list[str]:
             print(f"{replica:10}{name + ' ' + unit:13}", *(f"{cell:>18}" for cell in cells))
             if lows[3] > lows[1] + noise:
                 failures.append(
-                    f"{name} of the {replica} replica: grown from {lows[1]:.1f} to {lows[3]:.1f} {unit}"
+                    f"{name} of the {replica} replica: "
+                    f"grown from {lows[1]:.1f} to {lows[3]:.1f} {unit}"
                 )
     return failures
 

@@ -1,4 +1,5 @@
-"""Measures what many watches, mirrors and locks cost, beside etcd: `python3 waiting.py PATH/TO/examples/waiting`.
+"""Measures what many watches, mirrors and locks cost, beside etcd:
+`python3 waiting.py PATH/TO/examples/waiting`.
 
 Needs what `beside_etcd.py` needs, and `ulimit -n 20000`.
 """

@@ -1,7 +1,10 @@
-"""Runs the example `scheduler` as real processes through a deploy of itself, and through a rolling upgrade of its nodes.
+"""Runs the example `scheduler` as real processes through a deploy of itself, and through a rolling
+upgrade of its nodes.
 
 Usage: python3 with_a_scheduler.py OLD_COMMAND NEW_COMMAND SCHEDULER
-Fails if two workers have a job at once, if a round is skipped, if the jobs stand still, or if a client ends by itself.
+
+Fails if two workers have a job at once, if a round is skipped, if the jobs stand still, or if a
+client ends by itself.
 """
 
 import os

@@ -1,10 +1,13 @@
-"""Runs the drawn events of `demo --discover`, and puts each replica into a cgroup with a tenth of a core.
+"""Runs the drawn events of `demo --discover`, and puts each replica into a cgroup with a tenth of a
+core.
 
     python3 with_little_cpu.py DISKEYVAL_LAB --seed N --minutes N
 
-The demo holds 30 MB, and fails if a write or the majority is lost. This script also fails if the limit has throttled no replica.
+The demo holds 30 MB, and fails if a write or the majority is lost. This script also fails if the
+limit has throttled no replica.
 
-It needs the right to create cgroups: below its own in version 1, or below the directory in PARENT_CGROUP.
+It needs the right to create cgroups: below its own in version 1, or below the directory in
+PARENT_CGROUP.
 """
 
 import os
@@ -90,7 +93,8 @@ def main() -> None:
             demo.wait()
     throttled += map(remove, cgroups.values())
     print(
-        f"{sum(map(bool, throttled))} processes were throttled, in {sum(throttled)} periods together"
+        f"{sum(map(bool, throttled))} processes were throttled, "
+        f"in {sum(throttled)} periods together"
     )
     if demo.returncode != 0:
         sys.exit(f"the demo has ended with {demo.returncode}")

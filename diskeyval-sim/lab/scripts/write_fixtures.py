@@ -1,10 +1,13 @@
-"""Has the command of a release store data, and keeps that in `tests/fixtures/releases` of the command. `nodes/released.rs` opens it.
+"""Has the command of a release store data, and keeps that in `tests/fixtures/releases` of the
+command. `nodes/released.rs` opens it.
 
     python3 write_fixtures.py VERSION COMMAND
 
-It runs in namespaces of its own, which keep this machine's name out of the data, and free the ports. The folder VERSION gets what the release can write:
+It runs in namespaces of its own, which keep this machine's name out of the data, and free the
+ports. The folder VERSION gets what the release can write:
 
-    member/         the directory of the fixed member n1, with a snapshot, a log after it, and a safety copy
+    member/         the directory of the fixed member n1, with a snapshot, a log after it, and a
+                    safety copy
     backup.dkv      a backup of it
     export.jsonl    an export of it
     member.json     its keys with values and revisions, as the release has answered `scan`

@@ -1,12 +1,14 @@
-"""Measures stores as a service uses them: three processes, each with a node and its callers. Linux only.
+"""Measures stores as a service uses them: three processes, each with a node and its callers. Linux
+only.
 
     cargo build --release --features hiqlite,etcd
     python3 compare.py tokio blocking hiqlite etcd
     python3 compare.py tokio@path/to/an/older/service tokio --only 'far/' --at-least 0.9
 
-Contenders take turns in each round. Figures are medians of the rounds; `ratio` is the median of the ratios of
-the rate to that of the first contender, and `p99_ratio` that of the 99th percentiles. Costs are for one operation,
-in all processes but the relay. The setting `far-slow-disk` needs a C compiler.
+Contenders take turns in each round. Figures are medians of the rounds; `ratio` is the median of the
+ratios of the rate to that of the first contender, and `p99_ratio` that of the 99th percentiles.
+Costs are for one operation, in all processes but the relay. The setting `far-slow-disk` needs a C
+compiler.
 
     tokio         diskeyval-smol by Node::start, called from tokio tasks
     tokio-driver  the same, with its driver spawned on tokio
@@ -41,11 +43,12 @@ Figures = dict[str, float]
 # lease reads. `far-slow-disk` also delays each sync. In `get-beside-writes`, each other replica has
 # a caller that writes, and only reads count.
 CASES = {
-    "durable": "set/follower set/leader set/64 get/follower get/leader get/64 mixed/64 lock/follower lock/leader "
-    "lock/64 hot-lock/6 hot-update/3 hot-update/64 hot-add/64 transaction/follower transaction/64",
+    "durable": "set/follower set/leader set/64 get/follower get/leader get/64 mixed/64 "
+    "lock/follower lock/leader lock/64 hot-lock/6 hot-update/3 hot-update/64 hot-add/64 "
+    "transaction/follower transaction/64",
     "memory": "set/follower set/leader set/64",
-    "far": "set/follower set/leader get/follower get/leader get/64 mixed/64 lock/follower lock-drop/follower "
-    "hot-lock/6 hot-update/64 transaction/follower",
+    "far": "set/follower set/leader get/follower get/leader get/64 mixed/64 lock/follower "
+    "lock-drop/follower hot-lock/6 hot-update/64 transaction/follower",
     "far-slow-disk": "get-beside-writes/follower",
     "lease": "lease-get/leader",
     "far-lease": "lease-get/leader",
@@ -164,7 +167,9 @@ class Cluster:
         sys.exit(f"{self.name} has no leader")
 
     def threads(self) -> dict[Path, list[int]]:
-        """Returns for each thread the nanoseconds that it has run and waited, and how often it was scheduled."""
+        """Returns for each thread the nanoseconds that it has run and waited, and how often it was
+        scheduled.
+        """
         found = {}
         for process in self.replicas + self.servers:
             for task in Path(f"/proc/{process.pid}/task").iterdir():
@@ -360,7 +365,8 @@ def main() -> None:
                         failed.append(case)
     if failed:
         sys.exit(
-            f"{options.contenders[-1]} has errors, or a ratio below {options.at_least}, in {', '.join(failed)}"
+            f"{options.contenders[-1]} has errors, or a ratio below {options.at_least}, "
+            f"in {', '.join(failed)}"
         )
 
 

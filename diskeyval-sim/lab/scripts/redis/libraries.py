@@ -81,7 +81,9 @@ def redisson_lock_commands() -> None:
     one, two = (redis.from_url(url) for url in URLS[:2])
     take = one.register_script("""
         local lock, owner = KEYS[1], ARGV[1]
-        if redis.call('exists', lock) > redis.call('hexists', lock, owner) then return redis.call('pttl', lock) end
+        if redis.call('exists', lock) > redis.call('hexists', lock, owner) then
+            return redis.call('pttl', lock)
+        end
         redis.call('hincrby', lock, owner, 1)
         redis.call('pexpire', lock, 30000)""")
     release = one.register_script("""
