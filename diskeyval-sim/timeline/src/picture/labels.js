@@ -25,7 +25,7 @@ function take(x, y, width) {
 function shorten(text, room) {
   let width = pen.measureText(text).width;
   if (width <= room) return [text, width];
-  let length = Math.max(1, Math.floor(text.length * room / width) - 1);
+  let length = Math.max(1, Math.floor((text.length * room) / width) - 1);
   // Not between the halves of a character.
   if (/[\ud800-\udbff]/.test(text[length - 1])) length--;
   text = text.slice(0, length) + "…";
@@ -34,7 +34,15 @@ function shorten(text, room) {
 
 // The room from a point to the next lane, or to the edge.
 function roomAt(x, left) {
-  const ends = lanes.map((_, node) => left ? (x > laneX(node) ? x - rightOf(node) : Infinity) : (x < laneX(node) ? leftOf(node) - x : Infinity));
+  const ends = lanes.map((_, node) =>
+    left
+      ? x > laneX(node)
+        ? x - rightOf(node)
+        : Infinity
+      : x < laneX(node)
+        ? leftOf(node) - x
+        : Infinity,
+  );
   return Math.min(left ? x - RULER - 2 : view.width - x - 4, ...ends);
 }
 
@@ -60,7 +68,19 @@ function write(text, x, y, colour, { left = false, bold = false, must = false } 
   pen.fillText(short, start, y);
 }
 
-const LOUD = new Set(["role", "start", "crash", "halt", "freeze", "thaw", "disturb", "cut", "block", "unblock", "phase"]);
+const LOUD = new Set([
+  "role",
+  "start",
+  "crash",
+  "halt",
+  "freeze",
+  "thaw",
+  "disturb",
+  "cut",
+  "block",
+  "unblock",
+  "phase",
+]);
 
 // `few`: only what stands out, for a picture from afar.
 function paintLabels(from, to, few) {
@@ -70,16 +90,31 @@ function paintLabels(from, to, few) {
     if (!shown[at]) continue;
     const note = notes[at];
     // Of blocked directions of one moment, the first speaks for all.
-    const alike = before && (note.is === "block" || note.is === "unblock") && before.is === note.is && before.at === note.at;
+    const alike =
+      before &&
+      (note.is === "block" || note.is === "unblock") &&
+      before.is === note.is &&
+      before.at === note.at;
     before = note;
-    const rank = note.is === "role" ? (note.kind === "leader" ? 0 : 1) : LOUD.has(note.is) ? 0 : note.is === "ask" || note.is === "answer" ? 2 : 3;
+    const rank =
+      note.is === "role"
+        ? note.kind === "leader"
+          ? 0
+          : 1
+        : LOUD.has(note.is)
+          ? 0
+          : note.is === "ask" || note.is === "answer"
+            ? 2
+            : 3;
     if (!alike) order[rank].push(at);
   }
   for (const some of few ? order.slice(0, 2) : order) for (const at of some) label(at);
 }
 
 function label(at) {
-  const note = notes[at], y = yOf(at), { node } = note;
+  const note = notes[at],
+    y = yOf(at),
+    { node } = note;
   const text = said(note);
   const right = node === undefined ? 0 : rightOf(node) + 4;
   // Beside a lane: at its right, or at its left if the text fits only there, or better.
@@ -91,55 +126,99 @@ function label(at) {
   };
   switch (note.is) {
     case "send": {
-      const message = partOf[at], colour = colours[message.group.colour];
-      const fate = message.fate === "lost" ? "LOST " : message.fate === "flying" ? "on its way: " : waits(message) ? "waits: " : "";
+      const message = partOf[at],
+        colour = colours[message.group.colour];
+      const fate =
+        message.fate === "lost"
+          ? "LOST "
+          : message.fate === "flying"
+            ? "on its way: "
+            : waits(message)
+              ? "waits: "
+              : "";
       // On the beginning of its arrow, towards where it goes.
       if (message.to > node) write(fate + text, right, y - 6, colour);
       else write(fate + text, leftOf(node) - 4, y - 6, colour, { left: true });
       break;
     }
-    case "arrive": case "lose": {
+    case "arrive":
+    case "lose": {
       // Where the arrow cannot be followed, its end says where it came from.
       const message = partOf[at];
       if (!message || !waits(message)) break;
-      const sent = nameOf(message.node) + ": " + said(notes[message.from]) + " after " + span(note.at - notes[message.from].at);
+      const sent =
+        nameOf(message.node) +
+        ": " +
+        said(notes[message.from]) +
+        " after " +
+        span(note.at - notes[message.from].at);
       const colour = colours[message.group.colour];
-      if (message.to > message.node) write(sent, leftOf(message.to) - 4, y - 6, colour, { left: true });
+      if (message.to > message.node)
+        write(sent, leftOf(message.to) - 4, y - 6, colour, { left: true });
       else write(sent, rightOf(message.to) + 4, y - 6, colour);
       break;
     }
-    case "role": beside(text.replace(/^is /, ""), node, y, colours.ink, { bold: true }); break;
-    case "crash": case "halt": beside(text, node, y - 8, note.is === "halt" ? colours.halted : colours.ink, { bold: true }); break;
-    case "start": case "freeze": case "thaw": beside(text, node, y, colours.ink, { bold: true }); break;
-    case "commit": beside("✓ " + text, node, y, colours.commit); break;
-    case "ask": case "answer": {
+    case "role":
+      beside(text.replace(/^is /, ""), node, y, colours.ink, { bold: true });
+      break;
+    case "crash":
+    case "halt":
+      beside(text, node, y - 8, note.is === "halt" ? colours.halted : colours.ink, { bold: true });
+      break;
+    case "start":
+    case "freeze":
+    case "thaw":
+      beside(text, node, y, colours.ink, { bold: true });
+      break;
+    case "commit":
+      beside("✓ " + text, node, y, colours.commit);
+      break;
+    case "ask":
+    case "answer": {
       const op = partOf[at];
       beside(text, node, y, colours[op && note.is === "answer" ? op.fate : "ink"]);
       break;
     }
-    case "disk": case "event": beside("◆ " + text, node, y, colours.mark); break;
+    case "disk":
+    case "event":
+      beside("◆ " + text, node, y, colours.mark);
+      break;
     case "disturb":
-      if (note.nodes.length) beside("◆ " + text, Math.min(...note.nodes), y, colours.wall, { bold: true });
+      if (note.nodes.length)
+        beside("◆ " + text, Math.min(...note.nodes), y, colours.wall, { bold: true });
       else beside("◆ " + text, 0, y, colours.wall, { bold: true });
       break;
-    case "block": case "unblock": {
+    case "block":
+    case "unblock": {
       const pairs = new Map();
-      for (let other = at; other < notes.length && notes[other].is === note.is && notes[other].at === note.at; other++) {
-        const from = nameOf(notes[other].node), to = nameOf(notes[other].to);
-        if (pairs.has(to + from)) pairs.set(to + from, to + "↔" + from); else pairs.set(from + to, from + "→" + to);
+      for (
+        let other = at;
+        other < notes.length && notes[other].is === note.is && notes[other].at === note.at;
+        other++
+      ) {
+        const from = nameOf(notes[other].node),
+          to = nameOf(notes[other].to);
+        if (pairs.has(to + from)) pairs.set(to + from, to + "↔" + from);
+        else pairs.set(from + to, from + "→" + to);
       }
-      const text = (note.is === "block" ? "blocked: " : "passes again: ") + [...pairs.values()].join(" ");
+      const text =
+        (note.is === "block" ? "blocked: " : "passes again: ") + [...pairs.values()].join(" ");
       beside(text, 0, y - 8, colours.wall, { bold: true });
       break;
     }
-    case "cut": write(body(note), rightOf(Math.min(node, note.to)) + 4, y - 7, colours.wall, { bold: true }); break;
-    case "phase": beside("== " + text, 0, y, colours.dim, { bold: true, must: true }); break;
+    case "cut":
+      write(body(note), rightOf(Math.min(node, note.to)) + 4, y - 7, colours.wall, { bold: true });
+      break;
+    case "phase":
+      beside("== " + text, 0, y, colours.dim, { bold: true, must: true });
+      break;
   }
 }
 
 function paintViolations(from, to) {
   for (const at of violations) {
-    const y = yOf(at), note = notes[at];
+    const y = yOf(at),
+      note = notes[at];
     if (y < HEAD - 90 || y > view.height + 20) continue;
     pen.strokeStyle = colours.bad;
     pen.lineWidth = 3;
@@ -151,7 +230,8 @@ function paintViolations(from, to) {
       pen.stroke();
     }
     pen.font = "bold 13px system-ui, sans-serif";
-    const width = view.width - RULER - 24, lines = wrap("VIOLATION  " + said(note), width - 20, 6);
+    const width = view.width - RULER - 24,
+      lines = wrap("VIOLATION  " + said(note), width - 20, 6);
     const height = lines.length * 17 + 10;
     const top = y + (note.node === undefined ? 4 : HALF + 9);
     pen.fillStyle = colours["bad-paper"];
@@ -172,7 +252,10 @@ function wrap(text, room, most) {
   let rest = text;
   while (rest && lines.length < most) {
     let [part] = shorten(rest, room);
-    if (part === rest) { lines.push(rest); break; }
+    if (part === rest) {
+      lines.push(rest);
+      break;
+    }
     let length = part.length - 1;
     const blank = rest.lastIndexOf(" ", length);
     if (blank > length / 2) length = blank + 1;
@@ -219,33 +302,46 @@ function paintHead() {
     pen.fillStyle = colours.ink;
     pen.font = "bold 14px system-ui, sans-serif";
     const room = node + 1 < lanes.length ? laneX(node + 1) - laneX(node) - 30 : view.width - x - 20;
-    const name = nameOf(node) + (view.only.has(node) ? " (only)" : ""), taken = pen.measureText(name).width + 8;
+    const name = nameOf(node) + (view.only.has(node) ? " (only)" : ""),
+      taken = pen.measureText(name).width + 8;
     pen.fillText(name, x + 17, 13, room + 10);
     pen.font = FONT;
     pen.fillStyle = colours.dim;
     pen.fillText(shorten(state.text, room)[0], x + 17, 30);
     if (lane.commits.length && at >= 0 && room - taken > 30) {
       const known = lastBefore(lane.commits, at);
-      pen.fillText(shorten(known >= 0 ? "✓" + notes[lane.commits[known]].number : "", room - taken)[0], x + 17 + taken, 13);
+      pen.fillText(
+        shorten(known >= 0 ? "✓" + notes[lane.commits[known]].number : "", room - taken)[0],
+        x + 17 + taken,
+        13,
+      );
     }
   });
 }
 
 const within = (spans, at) => {
-  const last = lastBefore(spans, at, span => span.from);
+  const last = lastBefore(spans, at, (span) => span.from);
   return last >= 0 && (spans[last].to > at || spans[last].to === end) ? spans[last] : null;
 };
 function stateAt(lane, at) {
-  const dead = within(lane.dead, at), role = within(lane.roles, at);
-  if (dead) return { text: dead.halted ? "halted" : "dead", colour: dead.halted ? "halted" : "dead" };
+  const dead = within(lane.dead, at),
+    role = within(lane.roles, at);
+  if (dead)
+    return { text: dead.halted ? "halted" : "dead", colour: dead.halted ? "halted" : "dead" };
   if (!role) return { text: overview ? "no recording" : "not started", colour: "up" };
-  return { text: (role.role === "up" ? "up" : role.role + " t" + role.term) + (within(lane.frozen, at) ? ", paused" : ""), colour: role.role };
+  return {
+    text:
+      (role.role === "up" ? "up" : role.role + " t" + role.term) +
+      (within(lane.frozen, at) ? ", paused" : ""),
+    colour: role.role,
+  };
 }
 
 // The line where one looks: at the mouse, or at what was chosen, or in the middle.
 function lookingAt() {
   if (view.pointer && view.pointer.y > HEAD) return view.pointer.y;
-  if (view.chosen >= 0 && yOf(view.chosen) > HEAD && yOf(view.chosen) < view.height) return Math.round(yOf(view.chosen));
+  if (view.chosen >= 0 && yOf(view.chosen) > HEAD && yOf(view.chosen) < view.height)
+    return Math.round(yOf(view.chosen));
   return Math.round(HEAD + (view.height - HEAD) / 2);
 }
 
@@ -255,10 +351,13 @@ function paintRuler() {
   pen.textAlign = "right";
   pen.textBaseline = "middle";
   if (view.axis === "true") return paintScale();
-  let low = -100, time = -1;
-  const from = lastBefore(rows, Math.max(0, noteAt(HEAD))), to = Math.max(0, noteAt(view.height));
+  let low = -100,
+    time = -1;
+  const from = lastBefore(rows, Math.max(0, noteAt(HEAD))),
+    to = Math.max(0, noteAt(view.height));
   for (let i = Math.max(0, from); i < rows.length && rows[i] <= to; i++) {
-    const note = notes[rows[i]], y = yOf(rows[i]);
+    const note = notes[rows[i]],
+      y = yOf(rows[i]);
     const gap = i ? note.at - notes[rows[i - 1]].at : 0;
     if (gap >= 5e6 && y - 13 > low + 12 && silence(gap) * view.scale > 8) {
       pen.fillStyle = colours.dim;

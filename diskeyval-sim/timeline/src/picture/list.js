@@ -1,10 +1,14 @@
 // The trace at the side, the details of what was chosen, and the search. Of the trace, only the
 // lines in sight are there.
 
-const list = document.getElementById("list"), linesBox = document.getElementById("rows"), detail = document.getElementById("detail");
+const list = document.getElementById("list"),
+  linesBox = document.getElementById("rows"),
+  detail = document.getElementById("detail");
 const LINE = 18;
 // What the search has found, in order.
-let found = [], foundSet = new Set(), current = -1;
+let found = [],
+  foundSet = new Set(),
+  current = -1;
 
 function element(name, text, parts = {}) {
   const made = document.createElement(name);
@@ -13,18 +17,25 @@ function element(name, text, parts = {}) {
 }
 
 function colourOf(at) {
-  const note = notes[at], part = partOf[at];
+  const note = notes[at],
+    part = partOf[at];
   if (note.is === "violation") return colours.bad;
   if (part) return part.group ? colours[part.group.colour] : colours[part.fate];
   if (note.is === "role") return colours[note.kind];
   if (note.is === "commit") return colours.commit;
-  return note.is === "event" || note.is === "disk" ? colours.mark : LOUD.has(note.is) ? colours.wall : "transparent";
+  return note.is === "event" || note.is === "disk"
+    ? colours.mark
+    : LOUD.has(note.is)
+      ? colours.wall
+      : "transparent";
 }
 
 // An arrival alone says little: what has arrived is said with it.
 function fullLine(at) {
-  const note = notes[at], part = partOf[at];
-  if ((note.is === "arrive" || note.is === "lose") && part) return note.line + "  ⟵ " + body(notes[part.from]);
+  const note = notes[at],
+    part = partOf[at];
+  if ((note.is === "arrive" || note.is === "lose") && part)
+    return note.line + "  ⟵ " + body(notes[part.from]);
   return note.line;
 }
 
@@ -34,8 +45,12 @@ function paintList() {
   const to = Math.min(rows.length, from + Math.ceil(list.clientHeight / LINE) + 10);
   const fresh = [];
   for (let i = from; i < to; i++) {
-    const at = rows[i], note = notes[at];
-    const row = element("div", fullLine(at), { title: fullLine(at), onclick: () => choose(at, "picture") });
+    const at = rows[i],
+      note = notes[at];
+    const row = element("div", fullLine(at), {
+      title: fullLine(at),
+      onclick: () => choose(at, "picture"),
+    });
     row.style.top = i * LINE + "px";
     row.style.borderLeftColor = colourOf(at);
     row.setAttribute("role", "option");
@@ -59,18 +74,35 @@ function followInList(at) {
 }
 
 function describe(at) {
-  const note = notes[at], part = partOf[at];
+  const note = notes[at],
+    part = partOf[at];
   const said = [note.line];
   if (part && part.group) {
-    said.push("sent " + seconds(notes[part.from].at) + (part.fate === "flying" ? ", still on its way at the end"
-      : (part.fate === "lost" ? ", lost " : ", arrived ") + seconds(notes[part.end].at) + " (" + span(notes[part.end].at - notes[part.from].at) + ")"));
+    said.push(
+      "sent " +
+        seconds(notes[part.from].at) +
+        (part.fate === "flying"
+          ? ", still on its way at the end"
+          : (part.fate === "lost" ? ", lost " : ", arrived ") +
+            seconds(notes[part.end].at) +
+            " (" +
+            span(notes[part.end].at - notes[part.from].at) +
+            ")"),
+    );
     if (at !== part.from) said.splice(1, 0, notes[part.from].line);
   } else if (part) {
     if (at !== part.from) said.splice(1, 0, notes[part.from].line);
     else if (part.fate !== "waiting" && !part.died) said.push(notes[part.to].line);
     const after = () => " after " + span(notes[part.to].at - notes[part.from].at);
-    said.push(part.died ? "the node died before it answered" : part.fate !== "waiting" ? part.fate + after()
-      : part.to === end ? "not answered when the run ended" : "still waiting" + after() + ", when the recording was taken");
+    said.push(
+      part.died
+        ? "the node died before it answered"
+        : part.fate !== "waiting"
+          ? part.fate + after()
+          : part.to === end
+            ? "not answered when the run ended"
+            : "still waiting" + after() + ", when the recording was taken",
+    );
   }
   return said.join("\n");
 }
@@ -78,7 +110,13 @@ function describe(at) {
 function otherEnd(at) {
   const part = partOf[at];
   if (!part) return -1;
-  const far = part.group ? (part.fate === "flying" ? -1 : part.end) : part.fate === "waiting" ? -1 : part.to;
+  const far = part.group
+    ? part.fate === "flying"
+      ? -1
+      : part.end
+    : part.fate === "waiting"
+      ? -1
+      : part.to;
   return at === part.from ? far : part.from;
 }
 
@@ -87,8 +125,16 @@ function paintDetail() {
   if (view.chosen < 0) return;
   detail.append(element("div", describe(view.chosen)));
   const other = otherEnd(view.chosen);
-  if (other >= 0) detail.append(element("button", "other end (m)", { type: "button", onclick: () => choose(other, "both") }));
-  detail.append(element("button", "show in the picture", { type: "button", onclick: () => choose(view.chosen, "picture") }));
+  if (other >= 0)
+    detail.append(
+      element("button", "other end (m)", { type: "button", onclick: () => choose(other, "both") }),
+    );
+  detail.append(
+    element("button", "show in the picture", {
+      type: "button",
+      onclick: () => choose(view.chosen, "picture"),
+    }),
+  );
 }
 
 // Chooses a note. What did not do the choosing is brought to show it.
@@ -103,15 +149,18 @@ function choose(at, bring) {
   refresh();
 }
 
-const search = document.getElementById("search"), hits = document.getElementById("hits");
+const search = document.getElementById("search"),
+  hits = document.getElementById("hits");
 function lookFor() {
   const wanted = search.value.toLowerCase();
   found = [];
   let hidden = 0;
-  if (wanted) notes.forEach((note, at) => {
-    if (!note.line.toLowerCase().includes(wanted)) return;
-    if (shown[at]) found.push(at); else hidden++;
-  });
+  if (wanted)
+    notes.forEach((note, at) => {
+      if (!note.line.toLowerCase().includes(wanted)) return;
+      if (shown[at]) found.push(at);
+      else hidden++;
+    });
   foundSet = new Set(found);
   current = -1;
   tellHits(hidden);
@@ -119,9 +168,14 @@ function lookFor() {
   refresh();
 }
 function tellHits(hidden = 0) {
-  hits.dataset.hidden = hidden || hits.dataset.hidden && current >= 0 && hits.dataset.hidden || "";
-  hits.textContent = !search.value ? "" : (current >= 0 ? current + 1 + " of " : "") + found.length + (found.length === 1 ? " hit" : " hits")
-    + (hits.dataset.hidden ? " (" + hits.dataset.hidden + " hidden)" : "");
+  hits.dataset.hidden =
+    hidden || (hits.dataset.hidden && current >= 0 && hits.dataset.hidden) || "";
+  hits.textContent = !search.value
+    ? ""
+    : (current >= 0 ? current + 1 + " of " : "") +
+      found.length +
+      (found.length === 1 ? " hit" : " hits") +
+      (hits.dataset.hidden ? " (" + hits.dataset.hidden + " hidden)" : "");
 }
 function nextHit(step) {
   if (!found.length) return;
@@ -137,9 +191,16 @@ function nextHit(step) {
   tellHits();
 }
 search.addEventListener("input", lookFor);
-search.addEventListener("keydown", event => {
-  if (event.key === "Enter") { event.preventDefault(); nextHit(event.shiftKey ? -1 : 1); }
-  if (event.key === "Escape") { search.value = ""; lookFor(); canvas.focus(); }
+search.addEventListener("keydown", (event) => {
+  if (event.key === "Enter") {
+    event.preventDefault();
+    nextHit(event.shiftKey ? -1 : 1);
+  }
+  if (event.key === "Escape") {
+    search.value = "";
+    lookFor();
+    canvas.focus();
+  }
 });
 document.getElementById("before").onclick = () => nextHit(-1);
 document.getElementById("after").onclick = () => nextHit(1);

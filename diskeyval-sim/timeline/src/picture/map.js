@@ -9,15 +9,21 @@ let strip = null;
 
 function drawStrip() {
   const { width, height } = resize(map, mapPen);
-  const low = notes.length ? place[0] : 0, scale = (height - 6) / Math.max((notes.length ? place[end] : 0) - low, 1e-6);
-  const y = at => (place[at] - low) * scale;
+  const low = notes.length ? place[0] : 0,
+    scale = (height - 6) / Math.max((notes.length ? place[end] : 0) - low, 1e-6);
+  const y = (at) => (place[at] - low) * scale;
   const column = (width - 10) / Math.max(1, lanes.length);
   mapPen.fillStyle = colours.panel;
   mapPen.fillRect(0, 0, width, height);
   const bar = (span, node, colour, part = 1) => {
     mapPen.fillStyle = colour;
     const bottom = span.to === end ? height : y(span.to);
-    mapPen.fillRect(5 + node * column, y(span.from), Math.max(1, (column - 1) * part), Math.max(1, bottom - y(span.from)));
+    mapPen.fillRect(
+      5 + node * column,
+      y(span.from),
+      Math.max(1, (column - 1) * part),
+      Math.max(1, bottom - y(span.from)),
+    );
   };
   lanes.forEach((lane, node) => {
     for (const span of lane.roles) bar(span, node, colours[span.role]);
@@ -42,10 +48,12 @@ function drawStrip() {
 }
 
 function paintMap() {
-  if (!strip || strip.image.width !== Math.round(map.clientWidth * (window.devicePixelRatio || 1))) drawStrip();
+  if (!strip || strip.image.width !== Math.round(map.clientWidth * (window.devicePixelRatio || 1)))
+    drawStrip();
   if (!strip.image.width || !strip.image.height) return;
   mapPen.drawImage(strip.image, 0, 0, strip.width, strip.height);
-  const top = (view.top - strip.low) * strip.scale, height = Math.max(6, fits() * strip.scale);
+  const top = (view.top - strip.low) * strip.scale,
+    height = Math.max(6, fits() * strip.scale);
   mapPen.globalAlpha = 0.15;
   mapPen.fillStyle = colours.ink;
   mapPen.fillRect(0, top, strip.width, height);
@@ -61,5 +69,10 @@ function moveByMap(event) {
   keepInside();
   refresh();
 }
-map.addEventListener("pointerdown", event => { map.setPointerCapture(event.pointerId); moveByMap(event); });
-map.addEventListener("pointermove", event => { if (event.buttons & 1) moveByMap(event); });
+map.addEventListener("pointerdown", (event) => {
+  map.setPointerCapture(event.pointerId);
+  moveByMap(event);
+});
+map.addEventListener("pointermove", (event) => {
+  if (event.buttons & 1) moveByMap(event);
+});

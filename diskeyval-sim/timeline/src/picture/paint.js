@@ -7,7 +7,12 @@ let drawn = { arrows: 0, lost: 0, flying: 0, hits: [], labels: [] };
 
 function readColours() {
   const style = getComputedStyle(document.documentElement);
-  colours = new Proxy({}, { get: (known, name) => (known[name] ??= style.getPropertyValue("--" + name).trim() || "#888") });
+  colours = new Proxy(
+    {},
+    {
+      get: (known, name) => (known[name] ??= style.getPropertyValue("--" + name).trim() || "#888"),
+    },
+  );
 }
 
 function resize(canvas, pen) {
@@ -36,7 +41,7 @@ function hatch(x, y, width, height, colour, step = 6) {
   pen.lineWidth = 1.2;
   pen.beginPath();
   // Begins at a multiple of the step of the whole run, so that scrolling does not make it swim.
-  const shift = ((view.top * view.scale + y) % step + step) % step;
+  const shift = (((view.top * view.scale + y) % step) + step) % step;
   for (let at = y - width - shift; at < y + height; at += step) {
     pen.moveTo(x, at + width);
     pen.lineTo(x + width, at);
@@ -63,7 +68,7 @@ function along(text, x, top, bottom, colour) {
   }
 }
 
-const clip = span => {
+const clip = (span) => {
   const bottom = span.to === end && span.open ? Math.max(yOf(end) + 20, 0) : yOf(span.to);
   return [Math.max(yOf(span.from), HEAD - 30), Math.min(bottom, view.height + 30)];
 };
@@ -72,11 +77,12 @@ function paintLanes(from, to) {
   pen.font = FONT;
   lanes.forEach((lane, node) => {
     const x = laneX(node);
-    const before = node ? (laneX(node - 1) + x) / 2 : RULER, after = node + 1 < lanes.length ? (laneX(node + 1) + x) / 2 : view.width;
+    const before = node ? (laneX(node - 1) + x) / 2 : RULER,
+      after = node + 1 < lanes.length ? (laneX(node + 1) + x) / 2 : view.width;
     pen.strokeStyle = colours.line;
     pen.lineWidth = 1;
     line(x + 0.5, HEAD, x + 0.5, Math.min(view.height, yOf(end) + 30));
-    lane.find_roles(from, to, span => {
+    lane.find_roles(from, to, (span) => {
       const [top, bottom] = clip(span);
       if (span.role === "leader" || span.role === "candidate") {
         // Who leads is the first thing that anybody wants to see.
@@ -90,11 +96,16 @@ function paintLanes(from, to) {
       pen.strokeStyle = colours.paper;
       if (bottom - top > 4) line(x - HALF, top, x + HALF, top);
       if (span.term !== "") {
-        const ink = span.role === "leader" ? colours["leader-ink"] : span.role === "follower" ? colours["follower-ink"] : colours.ink;
+        const ink =
+          span.role === "leader"
+            ? colours["leader-ink"]
+            : span.role === "follower"
+              ? colours["follower-ink"]
+              : colours.ink;
         termMarks(span, x, top, bottom, ink);
       }
     });
-    lane.find_frozen(from, to, span => {
+    lane.find_frozen(from, to, (span) => {
       const [top, bottom] = clip(span);
       hatch(x - HALF, top, HALF * 2, bottom - top, colours.frozen, 5);
       pen.strokeStyle = colours.frozen;
@@ -104,15 +115,21 @@ function paintLanes(from, to) {
       halo(x - 6, top, 12, bottom - top);
       along("paused", x, top, bottom, colours.ink);
     });
-    lane.find_dead(from, to, span => {
+    lane.find_dead(from, to, (span) => {
       const [top, bottom] = clip(span);
       pen.fillStyle = colours.paper;
       pen.fillRect(x - HALF, top, HALF * 2, bottom - top);
       hatch(x - HALF, top, HALF * 2, bottom - top, span.halted ? colours.halted : colours.dead, 7);
       halo(x - 6, top, 12, bottom - top);
-      along(span.halted ? "halted" : "dead", x, top, bottom, span.halted ? colours.halted : colours.dead);
+      along(
+        span.halted ? "halted" : "dead",
+        x,
+        top,
+        bottom,
+        span.halted ? colours.halted : colours.dead,
+      );
     });
-    lane.find_walls(from, to, span => {
+    lane.find_walls(from, to, (span) => {
       const [top, bottom] = clip(span);
       const left = x - HALF - WALL;
       pen.globalAlpha = 0.2;
@@ -124,7 +141,8 @@ function paintLanes(from, to) {
       line(left + 1, top, left + 1, bottom);
       along("blocked " + span.text, left + 8, top, bottom, colours.wall);
     });
-    if (GROUPS.find(group => group.name === "clients").shown) lane.find_ops(from, to, op => paintOp(op, node));
+    if (GROUPS.find((group) => group.name === "clients").shown)
+      lane.find_ops(from, to, (op) => paintOp(op, node));
   });
 }
 
@@ -144,7 +162,8 @@ function termMarks(span, x, top, bottom, ink) {
   pen.textAlign = "center";
   pen.textBaseline = "middle";
   const period = 220;
-  const letter = { follower: "F", "pre-candidate": "P", candidate: "C", leader: "L" }[span.role] || "";
+  const letter =
+    { follower: "F", "pre-candidate": "P", candidate: "C", leader: "L" }[span.role] || "";
   const begins = yOf(span.from);
   const skipped = Math.max(0, Math.floor((top - begins) / period));
   for (let y = begins + skipped * period + 9; y < bottom - 5; y += period) {
@@ -156,7 +175,8 @@ function termMarks(span, x, top, bottom, ink) {
 
 function paintOp(op, node) {
   const x = laneX(node) + HALF + 2 + op.slot * SLOT;
-  const top = yOf(op.from), bottom = op.to === end && op.fate === "waiting" ? yOf(end) + 20 : yOf(op.to);
+  const top = yOf(op.from),
+    bottom = op.to === end && op.fate === "waiting" ? yOf(end) + 20 : yOf(op.to);
   pen.fillStyle = colours[op.fate];
   pen.fillRect(x, top, SLOT - 1, Math.max(2, bottom - top));
   pen.fillRect(x - 1, top - 1, SLOT + 1, 2);
@@ -181,19 +201,24 @@ function cross(x, y, size, colour) {
 // Where an arrow begins and ends. A lost one ends on its way, one in flight soon after it began.
 function arrow(message) {
   const right = message.to > message.node ? 1 : -1;
-  const x1 = laneX(message.node) + HALF * right, x2 = laneX(message.to) - HALF * right;
-  const y1 = yOf(message.from), y2 = yOf(message.end);
+  const x1 = laneX(message.node) + HALF * right,
+    x2 = laneX(message.to) - HALF * right;
+  const y1 = yOf(message.from),
+    y2 = yOf(message.end);
   if (message.fate === "lost") return { x1, y1, x2: x1 + (x2 - x1) * 0.72, y2, right };
-  if (message.fate === "flying") return { x1, y1, x2: x1 + (x2 - x1) * 0.5, y2: Math.min(y1 + 40, y2 + 25), right };
+  if (message.fate === "flying")
+    return { x1, y1, x2: x1 + (x2 - x1) * 0.5, y2: Math.min(y1 + 40, y2 + 25), right };
   return { x1, y1, x2, y2, right };
 }
 
 // A message that was held up for longer than the picture is high cannot be followed with the eye,
 // and many of them would cover everything else: only its ends are drawn.
-const waits = message => message.fate !== "flying" && yOf(message.end) - yOf(message.from) > (view.height - HEAD) * 0.8;
+const waits = (message) =>
+  message.fate !== "flying" && yOf(message.end) - yOf(message.from) > (view.height - HEAD) * 0.8;
 
 function paintEnds(message, { x1, y1, x2, y2 }) {
-  const part = 0.22 * (x2 - x1), down = 26;
+  const part = 0.22 * (x2 - x1),
+    down = 26;
   pen.setLineDash([2, 3]);
   line(x1, y1, x1 + part, y1 + down);
   line(x2 - part, y2 - down, x2, y2);
@@ -206,7 +231,9 @@ function paintEnds(message, { x1, y1, x2, y2 }) {
 const MANY = 6000;
 function paintArrows(from, to) {
   const visible = [];
-  findMessages(from, to, message => { if (shown[message.from]) visible.push(message); });
+  findMessages(from, to, (message) => {
+    if (shown[message.from]) visible.push(message);
+  });
   // From afar they are a texture; a part of them makes the same one.
   const every = Math.max(1, Math.ceil(visible.length / MANY));
   const fine = visible.length < 1500;
@@ -232,19 +259,28 @@ function paintArrows(from, to) {
     drawn.hits.push({ x1, y1, x2, y2, at: message.from });
     if (fine || message === chosen) {
       if (message.fate === "arrived") head(x1, y1, x2, y2);
-      if (message.fate === "flying") { pen.lineWidth = 1.5; pen.beginPath(); pen.arc(x2, y2, 4, 0, 7); pen.stroke(); }
+      if (message.fate === "flying") {
+        pen.lineWidth = 1.5;
+        pen.beginPath();
+        pen.arc(x2, y2, 4, 0, 7);
+        pen.stroke();
+      }
       pen.beginPath();
       pen.arc(x1 - right, y1, 2, 0, 7);
       pen.fill();
     }
-    if (message.fate === "lost") { cross(x2, y2, fine ? 4 : 2, colour); drawn.lost++; }
+    if (message.fate === "lost") {
+      cross(x2, y2, fine ? 4 : 2, colour);
+      drawn.lost++;
+    }
     if (message.fate === "flying") drawn.flying++;
   });
   pen.globalAlpha = 1;
 }
 
 function head(x1, y1, x2, y2) {
-  const angle = Math.atan2(y2 - y1, x2 - x1), size = 7;
+  const angle = Math.atan2(y2 - y1, x2 - x1),
+    size = 7;
   pen.beginPath();
   pen.moveTo(x2, y2);
   pen.lineTo(x2 - size * Math.cos(angle - 0.4), y2 - size * Math.sin(angle - 0.4));
@@ -258,10 +294,14 @@ function paintMarks(from, to, few) {
   for (let at = Math.max(0, from); at <= to && at < notes.length; at++) {
     const note = notes[at];
     if (!shown[at] || partOf[at]) continue;
-    const y = yOf(at), x = note.node === undefined ? 0 : laneX(note.node);
+    const y = yOf(at),
+      x = note.node === undefined ? 0 : laneX(note.node);
     switch (note.is) {
       case "commit":
-        if (!few) { pen.fillStyle = colours.commit; pen.fillRect(x - HALF, y - 1, HALF * 2, 2); }
+        if (!few) {
+          pen.fillStyle = colours.commit;
+          pen.fillRect(x - HALF, y - 1, HALF * 2, 2);
+        }
         break;
       case "disk":
       case "event":
@@ -270,14 +310,21 @@ function paintMarks(from, to, few) {
       case "disturb":
         for (const node of note.nodes) diamond(laneX(node), y, colours.wall);
         break;
-      case "crash": case "halt":
+      case "crash":
+      case "halt":
         cross(x, y, 9, note.is === "halt" ? colours.halted : colours.ink);
         break;
-      case "start": case "freeze": case "thaw":
+      case "start":
+      case "freeze":
+      case "thaw":
         pen.fillStyle = colours.ink;
         pen.fillRect(x - HALF - 2, y - 1.5, HALF * 2 + 4, 3);
         break;
-      case "block": case "unblock": case "cut": between(note, y); break;
+      case "block":
+      case "unblock":
+      case "cut":
+        between(note, y);
+        break;
       case "phase":
         pen.strokeStyle = colours.dim;
         pen.lineWidth = 1;
@@ -307,7 +354,8 @@ function diamond(x, y, colour) {
 // Blocked: a bar where nothing gets in. Cut: a cross halfway.
 function between(note, y) {
   const right = note.to > note.node ? 1 : -1;
-  const x1 = laneX(note.node) + HALF * right, x2 = laneX(note.to) - (HALF + 3) * right;
+  const x1 = laneX(note.node) + HALF * right,
+    x2 = laneX(note.to) - (HALF + 3) * right;
   pen.strokeStyle = colours.wall;
   pen.lineWidth = 1.5;
   pen.setLineDash([3, 4]);
@@ -315,7 +363,10 @@ function between(note, y) {
   pen.setLineDash([]);
   pen.lineWidth = 3;
   if (note.is === "block") line(x2, y - 6, x2, y + 6);
-  if (note.is === "unblock") { pen.fillStyle = colours.wall; head(x1, y, x2, y); }
+  if (note.is === "unblock") {
+    pen.fillStyle = colours.wall;
+    head(x1, y, x2, y);
+  }
   if (note.is === "cut") cross((x1 + x2) / 2, y, 6, colours.wall);
 }
 
@@ -324,10 +375,12 @@ function paint() {
   drawn = { arrows: 0, lost: 0, flying: 0, hits: [], labels: [], thinned: 1 };
   pen.fillStyle = colours.paper;
   pen.fillRect(0, 0, view.width, view.height);
-  const from = Math.max(0, noteAt(HEAD - 40)), to = Math.min(end, Math.max(0, noteAt(view.height + 40)) + 1);
+  const from = Math.max(0, noteAt(HEAD - 40)),
+    to = Math.min(end, Math.max(0, noteAt(view.height + 40)) + 1);
   if (notes.length) {
     // From afar, messages are the ground on which the lanes stand.
-    const afar = view.scale * (view.axis === "even" ? 1 : (end + 1) / Math.max(1, place[end] - place[0])) < 3;
+    const afar =
+      view.scale * (view.axis === "even" ? 1 : (end + 1) / Math.max(1, place[end] - place[0])) < 3;
     if (afar) paintArrows(from, to);
     paintLanes(from, to);
     paintMarks(from, to, afar);
