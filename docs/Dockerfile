@@ -25,5 +25,7 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=1m \
 # other than /data, a new node refuses to start.
 ENTRYPOINT ["sh", "-c", "\
     if [ $# -gt 0 ]; then exec diskeyval \"$@\"; fi; \
-    if [ -e /etc/diskeyval.json ]; then exec diskeyval node --config /etc/diskeyval.json --data /data; fi; \
+    if [ -e /etc/diskeyval.json ]; then \
+        exec diskeyval node --config /etc/diskeyval.json --data /data; \
+    fi; \
     exec diskeyval node --data \"${DISKEYVAL_DATA:-/data}\"", "diskeyval"]

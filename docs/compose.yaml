@@ -43,7 +43,9 @@ services:
     command:
       - |
         umask 077
-        for name in secret password; do [ -s /certs/$$name ] || diskeyval secret > /certs/$$name; done
+        for name in secret password; do
+          [ -s /certs/$$name ] || diskeyval secret > /certs/$$name
+        done
   # Each has a named volume, so the data survives `docker compose down`.
   node1:
     <<: *replica

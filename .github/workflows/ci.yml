@@ -30,7 +30,9 @@ jobs:
           persist-credentials: false
           # The programs of the last release are tested from the history.
           fetch-depth: 0
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt --no-self-update
+      - run: >-
+          rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+          --no-self-update
       # `.ci/run` installs its tools with micromamba.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
@@ -39,7 +41,8 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Fetch the advisories, which `.ci/run` then checks
         run: |
-          micromamba create --quiet --yes --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/deny" cargo-deny=0.19
+          micromamba create --quiet --yes --override-channels --channel conda-forge \
+            --prefix "$RUNNER_TEMP/deny" cargo-deny=0.19
           "$RUNNER_TEMP/deny/bin/cargo-deny" --locked fetch
       - run: .ci/run
 
@@ -74,9 +77,12 @@ jobs:
         run: grep --fixed-strings --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - name: Build on Debian 12, whose glibc is older than the runner's
         run: |
-          docker run --rm --volume "$PWD:/source" --workdir /source --env "SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)" \
+          docker run --rm --volume "$PWD:/source" --workdir /source \
+            --env "SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)" \
             "rust:$RUSTUP_TOOLCHAIN-bookworm" \
-            sh -ec 'apt-get update; apt-get install --yes --no-install-recommends build-essential debhelper help2man; .ci/package'
+            sh -ec 'apt-get update
+              apt-get install --yes --no-install-recommends build-essential debhelper help2man
+              .ci/package'
       - name: Install the package, and run the demo
         run: |
           sudo apt-get install --yes ./target/dist/*.deb
@@ -85,5 +91,6 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md."
+          gh release view "$GITHUB_REF_NAME" ||
+            gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md."
           gh release upload "$GITHUB_REF_NAME" --clobber target/dist/*

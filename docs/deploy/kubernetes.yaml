@@ -180,7 +180,10 @@ spec:
           initContainers:
             - name: backup
               image: diskeyval:1
-              command: [sh, -c, "exec diskeyval ctl --data /data backup /backups/`date -u +%F-%H%M%S`.dkv"]
+              command:
+                - sh
+                - -c
+                - "exec diskeyval ctl --data /data backup /backups/`date -u +%F-%H%M%S`.dkv"
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}

@@ -10,7 +10,8 @@ FROM $RUST_IMAGE AS build
 ARG PROFILE=release
 WORKDIR /source
 COPY . .
-RUN cargo install --locked --path diskeyval-smol --example axum_service --profile $PROFILE --root /installed
+RUN cargo install --locked --path diskeyval-smol --example axum_service \
+    --profile $PROFILE --root /installed
 
 FROM $BASE_IMAGE
 COPY --from=build /installed/bin/axum_service /usr/bin/

@@ -402,7 +402,8 @@ fn a_program_builds_only_what_its_features_need() {
 
 /// Returns a feature and all that it enables, as the manifest names them.
 fn enabled_by<'m>(manifest: &'m str, feature: &'m str) -> Vec<&'m str> {
-    let list = manifest.lines().find_map(|line| line.strip_prefix(feature)?.strip_prefix(" = ["));
+    let rest = manifest.split_once(&format!("\n{feature} = ["));
+    let list = rest.and_then(|(_, rest)| Some(rest.split_once(']')?.0));
     let direct = list.into_iter().flat_map(|list| list.split('"').skip(1).step_by(2));
     direct.flat_map(|other| enabled_by(manifest, other)).chain([feature]).collect()
 }

@@ -45,7 +45,7 @@ def check(container: str, dist: Path) -> None:
     def run_unit(unit: str, key: str, options: str = "") -> None:
         """Runs commands of a unit as its user. systemd itself would need a privileged container."""
         text = inside(f"cat $(find /etc/systemd /lib/systemd -name {unit}@.service)")
-        text = text.replace("%i", "n1").replace("%%", "%").replace("$$", "$")
+        text = text.replace("\\\n", " ").replace("%i", "n1").replace("%%", "%").replace("$$", "$")
         (user,), (state,), commands = (
             re.findall(f"(?m)^{one}=(.*)", text) for one in ("User", "StateDirectory", key)
         )

@@ -1,4 +1,5 @@
-// Makes each fsync and fdatasync take SYNC_MICROS longer, as on a slow disk. compare.py builds it, and loads it by LD_PRELOAD.
+// Makes each fsync and fdatasync take SYNC_MICROS longer, as on a slow disk. compare.py builds it,
+// and loads it by LD_PRELOAD.
 
 #include <sys/syscall.h>
 #include <unistd.h>

@@ -16,11 +16,15 @@ function check(bool $holds): void
 
 function manager(string $port): RedisManager
 {
-    return new RedisManager(null, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => $port, 'database' => 1]]);
+    $connection = ['host' => '127.0.0.1', 'port' => $port, 'database' => 1];
+    return new RedisManager(null, 'phpredis', ['default' => $connection]);
 }
 
 $ports = array_slice($argv, 1, 2);
-[$one, $two] = array_map(fn (string $port): Repository => new Repository(new RedisStore(manager($port))), $ports);
+[$one, $two] = array_map(
+    fn (string $port): Repository => new Repository(new RedisStore(manager($port))),
+    $ports,
+);
 
 ini_set('session.save_handler', 'redis');
 ini_set('redis.session.locking_enabled', '1');
@@ -36,12 +40,15 @@ foreach ($ports as $visits => $port) {
 echo "sessions with locks work\n";
 
 $lock = $one->lock('job', 30);
-check($lock->get() && !$two->lock('job', 30)->get() && $lock->release() && $two->lock('job', 30)->get());
+check($lock->get() && !$two->lock('job', 30)->get()
+    && $lock->release() && $two->lock('job', 30)->get());
 echo "Laravel's cache lock works\n";
 
-$attempt = fn (int $nth): bool => (new RateLimiter($nth % 2 ? $one : $two))->attempt('login', 3, fn (): bool => true);
+$attempt = fn (int $nth): bool => (new RateLimiter($nth % 2 ? $one : $two))
+    ->attempt('login', 3, fn (): bool => true);
 check(count(array_filter(range(1, 10), $attempt)) === 3);
-$throttled = fn (int $nth): bool => manager($ports[$nth % 2])->throttle('mail')->allow(3)->every(600)->block(0)
+$throttled = fn (int $nth): bool => manager($ports[$nth % 2])
+    ->throttle('mail')->allow(3)->every(600)->block(0)
     ->then(fn (): bool => true, fn (): bool => false);
 check(count(array_filter(range(1, 10), $throttled)) === 3);
 echo "Laravel's RateLimiter and throttle work\n";

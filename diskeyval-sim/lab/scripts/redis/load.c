@@ -1,6 +1,8 @@
-// usage: load PORT CONNECTIONS SECONDS WAIT(0|1) set|get     Redis protocol, closed loop, one request in flight on each
-// connection. 100,000 keys of 16 bytes, values of 100. With WAIT, each SET is followed by `WAIT 1 0`, and both answers
-// are awaited. Prints: ops/s p50 p99 (us) errors.
+// usage: load PORT CONNECTIONS SECONDS WAIT(0|1) set|get
+//
+// Redis protocol, closed loop, one request in flight on each connection. 100,000 keys of 16 bytes,
+// values of 100. With WAIT, each SET is followed by `WAIT 1 0`, and both answers are awaited.
+// Prints: ops/s p50 p99 (us) errors.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -36,8 +38,8 @@ static void ask(Conn *c) {
     seed ^= seed >> 7;
     seed ^= seed << 17;
     int n = reads ? sprintf(line, "*2\r\n$3\r\nGET\r\n$16\r\nkey:%012lu\r\n", seed % 100000)
-                  : sprintf(line, "*3\r\n$3\r\nSET\r\n$16\r\nkey:%012lu\r\n$100\r\n%s\r\n%s", seed % 100000, value,
-                            wait_one ? wait_args : "");
+                  : sprintf(line, "*3\r\n$3\r\nSET\r\n$16\r\nkey:%012lu\r\n$100\r\n%s\r\n%s",
+                            seed % 100000, value, wait_one ? wait_args : "");
     c->at = now();
     c->lines = reads || wait_one ? 2 : 1;
     if (write(c->fd, line, n) != n) {
@@ -73,7 +75,8 @@ int main(int argc, char **argv) {
         struct epoll_event e = {.events = EPOLLIN, .data.ptr = &conns[i]};
         epoll_ctl(poll, EPOLL_CTL_ADD, conns[i].fd, &e);
     }
-    // The clock starts when every connection has had an answer: some servers accept many connections late.
+    // The clock starts when every connection has had an answer: some servers accept many
+    // connections late.
     int waiting = count;
     double start = 0, end = now() + 20e6;
     for (int i = 0; i < count; i++)
@@ -114,5 +117,6 @@ int main(int argc, char **argv) {
     }
     double passed = (now() - start) / 1e6;
     qsort(took, done, sizeof *took, ascending);
-    printf("%.0f %.0f %.0f %ld\n", done / passed, done ? took[done / 2] : 0, done ? took[done * 99 / 100] : 0, errors);
+    printf("%.0f %.0f %.0f %ld\n", done / passed, done ? took[done / 2] : 0,
+           done ? took[done * 99 / 100] : 0, errors);
 }

@@ -41,12 +41,17 @@ extendedKeyUsage = serverAuth
 CNF
 touch "$conf/index"
 
-key() { openssl genpkey -quiet -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1" 2>/dev/null; }
+key() {
+    openssl genpkey -quiet -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1" 2>/dev/null
+}
 key "$conf/ca.key"
-request() { openssl req -new -key "$1" -subj "$2" -config <(printf '[req]\ndistinguished_name=d\n[d]\n'); }
+request() {
+    openssl req -new -key "$1" -subj "$2" -config <(printf '[req]\ndistinguished_name=d\n[d]\n')
+}
 request "$conf/ca.key" "/CN=openssl for tests only" >"$conf/ca.csr"
-openssl ca -batch -notext -selfsign -config "$conf/ca.cnf" -keyfile "$conf/ca.key" -in "$conf/ca.csr" \
-    -extensions authority -startdate 20240101000000Z -enddate 29990101000000Z -out ca.pem 2>/dev/null
+openssl ca -batch -notext -selfsign -config "$conf/ca.cnf" -keyfile "$conf/ca.key" \
+    -in "$conf/ca.csr" -extensions authority \
+    -startdate 20240101000000Z -enddate 29990101000000Z -out ca.pem 2>/dev/null
 # One key for all: what differs is what is said of it.
 key leaf.key.pem
 
@@ -54,8 +59,9 @@ issue() { # NAME SUBJECT EXTENSIONS [more]
     name=$1 subject=$2 extensions=$3
     shift 3
     request leaf.key.pem "$subject" >"$conf/$name.csr"
-    openssl ca -batch -notext -config "$conf/ca.cnf" -cert ca.pem -keyfile "$conf/ca.key" -in "$conf/$name.csr" \
-        -extensions "$extensions" -startdate 20240101000000Z -enddate 29990101000000Z -out "$name.pem" "$@" 2>/dev/null
+    openssl ca -batch -notext -config "$conf/ca.cnf" -cert ca.pem -keyfile "$conf/ca.key" \
+        -in "$conf/$name.csr" -extensions "$extensions" \
+        -startdate 20240101000000Z -enddate 29990101000000Z -out "$name.pem" "$@" 2>/dev/null
 }
 issue cn "/CN=node-1" plain
 issue uri "/O=example/CN=somebody" uri
