@@ -59,8 +59,8 @@ services:
     <<: *replica
     ports: ["127.0.0.1:6383:6379", "127.0.0.1:9103:9100"]
     volumes: ["secrets:/certs:ro", "data3:/data"]
-  # Further replicas, whose directories go with them: docker compose up --detach --wait --scale
-  # extra=9
+  # Further replicas, whose directories go with them:
+  # docker compose up --detach --wait --scale extra=9
   extra:
     <<: *replica
     scale: 0
