@@ -41,10 +41,6 @@ pub(crate) use uplink::Uplink;
 /// The pause before something that a node could not do is sent again.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Why a request is not sent that the node would not understand. That node would close the
-/// connection.
-const OLD_NODE: &str = "the node of this client runs an older version";
-
 /// How long a client that stops waits for the end of its leases.
 const STOPS_WITHIN: Duration = Duration::from_millis(500);
 
@@ -267,7 +263,7 @@ impl ClientEngine {
                 Description { host_name: self.process.clone(), ..Description::default() };
             self.uplink.send(ClientMessage::Describe(described.into()));
         }
-        self.questions.repeat_all(version);
+        self.questions.repeat_all();
     }
 
     /// Asks a node of another cluster for its revision. Until the answer, the connection is an

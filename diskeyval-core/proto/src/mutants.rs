@@ -55,7 +55,12 @@ macro_rules! mutants {
 /// The mutants that no simulated run can find, so that `sim mutants` leaves them out. Those of the
 /// gate for new levels belong here whenever the release before has every level.
 #[cfg(feature = "mutants")]
-pub const WAITING: &[Mutant] = &[];
+pub const WAITING: &[Mutant] = &[
+    Mutant::UpgradeWithoutLearner,
+    Mutant::UpgradeBesideLeavingMember,
+    Mutant::OldPeersElect,
+    Mutant::RecordBeforeFormat,
+];
 
 mutants! {
     // Term, vote and elections. Missing durability only matters to nodes that restart from a disk.

@@ -48,16 +48,6 @@ impl World<'_> {
         may
     }
 
-    /// Returns whether a member that has run the release before has lost its disk before the first
-    /// count or append. Nobody can know which program it would return with, so those calls are
-    /// refused until an operator removes or resets it.
-    pub(crate) fn has_lost_old_member(&self) -> bool {
-        let is_lost = |node: &Node| node.old_until > Time(0) && node.has_damaged_disk;
-        let is_past_old_level =
-            |node: &Node| node.engine().is_some_and(|engine| engine.level() > OLD_LEVEL);
-        self.nodes.iter().any(is_lost) && !self.nodes.iter().any(is_past_old_level)
-    }
-
     /// Ends all faults, except for the nodes outside the core. Returns the core: the planned one if
     /// it can make progress by itself, and otherwise all nodes whose disk was not lost.
     pub(crate) fn begin_recovery_phase(&mut self) -> Vec<usize> {

@@ -149,7 +149,6 @@ const NAMED: &[&str] = &[
     "ranges: a cursor moves on",
     "ranges: a read of at least a revision",
     "ranges: a count is refused for its end",
-    "ranges: refused beside the release before",
     "ranges: a round at a remote client",
     "ranges: a round at an observer",
     "stop: graceful",

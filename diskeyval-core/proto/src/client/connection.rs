@@ -9,7 +9,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::config::MAX_FRAME;
 use crate::io::Effect;
-use crate::transport::client_wire::ClientMessage;
+use crate::transport::client_wire::{CLIENT_VERSIONS, ClientMessage};
 use crate::transport::{Frame, FrameDecoder, write_client, write_goodbye, write_ping};
 use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, Member, NodeId};
 
@@ -50,6 +50,8 @@ pub(super) struct Open {
     pub(super) conn: ConnId,
     pub(super) node: NodeId,
     pub(super) address: Address,
+    /// The version of the messages. Until the welcome, it is the lowest one.
+    pub(super) version: u16,
     /// What the node cannot do now.
     pub(super) trouble: Option<String>,
     /// The welcome of a node of another cluster, until that node has told its revision.
@@ -114,6 +116,7 @@ impl Open {
             conn,
             node,
             address,
+            version: CLIENT_VERSIONS.0,
             trouble: None,
             welcome: None,
             decoder: FrameDecoder::new(MAX_FRAME),
@@ -224,7 +227,7 @@ impl Open {
             return match Frame::parse(&body) {
                 Ok(Frame::Client(message)) => Ok(Some(message)),
                 Ok(Frame::Ping) => continue,
-                Ok(Frame::Goodbye { reason }) => Err(CloseReason::of_goodbye(reason)),
+                Ok(Frame::Goodbye { reason }) => Err(CloseReason::Goodbye(reason)),
                 Ok(_) => Err(CloseReason::OutOfPlace),
                 Err(_) => Err(CloseReason::Malformed),
             };

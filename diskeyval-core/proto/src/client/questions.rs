@@ -15,7 +15,6 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::OLD_NODE;
 use super::pages::{Nth, Pages};
 use crate::config::Limits;
 use crate::io::{Answer, Read, Request, Watched};
@@ -45,8 +44,6 @@ pub(super) struct Questions {
     timeout: Duration,
     /// The present connection, or the last one.
     connection: Connection,
-    /// The version of its messages.
-    version: u16,
     open: BTreeMap<u64, Question>,
     /// How many of them are not watches.
     reads: usize,
@@ -187,23 +184,6 @@ impl What {
             Some(page) => page.number_on(connection).map(ClientQuestion::NextPage),
             None => Some(ClientQuestion::Scan { scan: part(scan), read: read.into() }),
         }
-    }
-
-    /// Returns a refusal if this version of the messages lacks the question. Such a node would
-    /// close the connection.
-    fn refusal_in(&self, version: u16) -> Option<Refusal> {
-        let since = match self {
-            What::Keys(_, ranges, _) if !ranges.is_empty() => 8,
-            What::Get(..)
-            | What::Keys(..)
-            | What::Page(..)
-            | What::Count(_)
-            | What::View(_)
-            | What::Watch(_)
-            | What::Gap(..)
-            | What::Status => 7,
-        };
-        (version < since).then(|| Refusal::NotYet { why: OLD_NODE.into() })
     }
 
     /// Returns `true` if a node can answer at once.
@@ -353,7 +333,6 @@ impl Questions {
             now: Instant::ZERO,
             timeout,
             connection: Connection::none_of(client),
-            version: 0,
             open: BTreeMap::new(),
             reads: 0,
             last: 0,
@@ -474,10 +453,8 @@ impl Questions {
         Some(question)
     }
 
-    /// There is another connection, with this version of the messages. The node at its other end
-    /// knows of no question.
-    pub(super) fn repeat_all(&mut self, version: u16) {
-        self.version = version;
+    /// There is another connection. The node at its other end knows of no question.
+    pub(super) fn repeat_all(&mut self) {
         self.connection = self.connection.next();
         self.rejected.clear();
         self.pages = Pages::default();
@@ -494,11 +471,6 @@ impl Questions {
         loop {
             let number = self.pages.release().or_else(|| self.to_send.pop_front())?;
             let Some(question) = self.open.get_mut(&number) else { continue };
-            if let Some(refusal) = question.what.refusal_in(self.version) {
-                requests.answer(question.ticket, question.what.failed()(refusal.into()));
-                self.take(number);
-                continue;
-            }
             if let Some(what) = question.what.to_ask(self.connection) {
                 let nth = match what {
                     ClientQuestion::Scan { .. } => Some(Nth::First),

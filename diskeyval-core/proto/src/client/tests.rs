@@ -125,7 +125,7 @@ impl Cluster {
         config.clients = self.access.clone();
         config.limits = self.limits.clone();
         let mut settings = config.validate().expect("it is good");
-        settings.highest_protocol = self.is_old[node].then_some(6);
+        settings.highest_protocol = self.is_old[node].then_some(7);
         let engine = Engine::open(settings, Seed::from_u64(seed));
         self.world.nodes[node].engine = Some(engine);
         self.world.nodes[node].inbox.clear();

@@ -12,9 +12,9 @@ use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
+use super::PAUSE;
 use super::connection::{Connection, Expectation, Open};
 use super::nodes::Nodes;
-use super::{OLD_NODE, PAUSE};
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Input, Origin};
 use crate::kv::Decision;
@@ -34,8 +34,6 @@ pub(crate) struct Uplink {
     pub(super) prng: Prng,
     pub(super) nodes: Nodes,
     connection: Connection,
-    /// The version of its messages.
-    version: u16,
     /// How many nodes have said welcome.
     pub(super) connections: u64,
     /// The election timeout of an observer. A client knows none, and has fixed time limits.
@@ -83,7 +81,6 @@ impl Uplink {
             prng,
             nodes: Nodes::new(addresses).numbered_from(dials),
             connection: Connection::None,
-            version: 0,
             connections: 0,
             election_timeout: None,
             session_ttl,
@@ -287,10 +284,10 @@ impl Uplink {
         members: Vec<Member>,
         requests: &mut PendingRequests,
     ) {
-        let Some(open) = self.nodes.succeeded(conn) else { return };
+        let Some(mut open) = self.nodes.succeeded(conn) else { return };
         self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
         self.nodes.learn(members);
-        self.version = version;
+        open.version = version;
         self.connections += 1;
         let node = open.node.clone();
         self.connection = Connection::Open(open);
@@ -407,10 +404,6 @@ impl Uplink {
             && self.connection.has_credit()
             && let Some((write, attempt)) = requests.next_to_send()
         {
-            if self.version < write.content.level().client_version() {
-                requests.was_too_new(OLD_NODE.into());
-                continue;
-            }
             let deadline = requests.deadline_of(write.seq).unwrap_or(self.now);
             let Write { session, seq, floor, content } = write;
             requests.was_sent();

@@ -33,8 +33,8 @@ use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, Level, MAX_LEARNERS, NodeId, Seat,
-    Status, Term, Timer, is_successor,
+    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat, Status,
+    Term, Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Mode, NodeParts, Subscription};
@@ -144,12 +144,8 @@ impl Observer {
             Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
                 .of_observer(node.settings.election_timeout);
         uplink.wake(node.now);
-        let feed = Subscription::new(
-            cluster,
-            uplink,
-            mode,
-            Level::of_protocol(node.transport.highest_version()),
-        );
+        let feed =
+            Subscription::new(cluster, uplink, mode, node.transport.highest_client_version());
         self.active = Some(Box::new(Observing {
             feed,
             unknown_writes_before: None,

@@ -22,7 +22,7 @@ use crate::types::{
 
 /// The lowest and highest supported version of these messages: that of the release before, and that
 /// of this one.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (7, 8);
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (8, 9);
 
 /// The most keys of one question, and their bytes with three more for each. Every node takes a
 /// message of this size.
@@ -138,7 +138,7 @@ pub(crate) enum ClientQuestion {
         keys: Vec<Bytes>,
         read: Consistency,
     },
-    /// Several keys and ranges of one state. Version 8.
+    /// Several keys and ranges of one state.
     Reads {
         #[serde(deserialize_with = "bounded::<MOST_LOOKED_UP, _, _>")]
         keys: Vec<Bytes>,
@@ -203,7 +203,7 @@ pub(crate) enum ClientReply {
     Unused6,
     /// A list of one.
     Status(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
-    /// In the order of the question. Version 8.
+    /// In the order of the question.
     Reads {
         revision: u64,
         keys: Packed<FoundKey>,

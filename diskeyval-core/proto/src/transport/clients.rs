@@ -23,7 +23,7 @@ use crate::io::Effect;
 use crate::mutants::mutate;
 use crate::small::SmallMap;
 use crate::types::{
-    ClientKey, CloseReason, ConnId, Description, Index, Instant, Level, Member, Membership,
+    ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
 };
 pub(crate) use observers::Queued;
 use observers::{Feed, Observers};
@@ -396,7 +396,7 @@ impl Transport {
         theirs: (u16, u16),
         lowest: u16,
     ) -> Result<u16, CloseReason> {
-        let version = Level::of_protocol(self.highest_version()).client_version().min(theirs.1);
+        let version = self.highest_client_version().min(theirs.1);
         if version < lowest.max(theirs.0) {
             self.report_refusal(who, CloseReason::Version { theirs });
             return Err(CloseReason::Version { theirs });

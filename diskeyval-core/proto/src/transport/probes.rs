@@ -279,11 +279,7 @@ impl Transport {
         let Some(link) = self.links.get_mut(&conn) else { return };
         wire::write_probe_details(&mut link.out, details);
         wire::write_service(&mut link.out, Service::Placement(placement), &[]);
-        // The release before closes the connection at the placement, and never reads this.
-        if self.hello.versions.1 >= Service::Init(intent).version()
-            && intent != Intent::Nothing
-            && !link.dialled_by_us
-        {
+        if intent != Intent::Nothing && !link.dialled_by_us {
             wire::write_service(&mut link.out, Service::Init(intent), &[]);
         }
     }
@@ -384,8 +380,7 @@ impl Transport {
     }
 
     fn heeds_intents(&self) -> bool {
-        self.hello.versions.1 >= Service::Init(Intent::Nothing).version()
-            && self.is_blank()
+        self.is_blank()
             && self
                 .discovery()
                 .is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)

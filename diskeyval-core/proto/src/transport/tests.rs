@@ -321,7 +321,7 @@ fn a_dialling_node_checks_the_identity_of_the_peer() {
 fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
     let ours = settings("a", &["b"], "test");
     let mut other_version = end("b", &["a"], 2);
-    other_version.transport.hello.versions = (8, 9);
+    other_version.transport.hello.versions = (9, 10);
     let mut other_id = end("b", &["a"], 2);
     other_id.transport.set_cluster(ClusterId(2));
     let mut other_storage = end("b", &["a"], 2);
@@ -332,7 +332,7 @@ fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
             end_of(&settings("b", &["a"], "other"), 2),
             CloseReason::ClusterName { theirs: "other".into() },
         ),
-        (other_version, CloseReason::Version { theirs: (8, 9) }),
+        (other_version, CloseReason::Version { theirs: (9, 10) }),
         (other_id, CloseReason::OtherCluster { theirs: ClusterId(2), ours: ClusterId(1) }),
         (other_storage, CloseReason::OtherStorage { on_disk: true }),
     ];
@@ -359,7 +359,7 @@ fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
 
 #[test]
 fn a_node_that_is_too_old_is_refused_with_the_way_to_upgrade() {
-    for (highest, is_refused) in [(5, true), (6, false)] {
+    for (highest, is_refused) in [(6, true), (7, false)] {
         let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
         b.transport.hello.versions = (1, highest);
         b.transport.set_cluster(ClusterId(1));
@@ -367,7 +367,7 @@ fn a_node_that_is_too_old_is_refused_with_the_way_to_upgrade() {
         carry(&mut a, &mut b, ConnId(1));
         let peer = a.transport.peers().next().expect("a peer");
         assert_eq!(peer.linked, !is_refused);
-        assert_eq!(peer.trouble.is_some_and(|trouble| trouble.contains("0.1.7 first")), is_refused);
+        assert_eq!(peer.trouble.is_some_and(|trouble| trouble.contains("0.2.0 first")), is_refused);
         assert_eq!(peer.state, PeerState::InCluster(ClusterId(1)), "nobody bootstraps beside it");
     }
 }

@@ -2,6 +2,8 @@
 
 use alloc::string::String;
 
+use super::client_wire::CLIENT_VERSIONS;
+use super::wire::VERSIONS;
 use super::{PeerState, Transport, link};
 use crate::identity::Identity;
 use crate::raft::ReconfigureError;
@@ -65,6 +67,11 @@ impl Transport {
     /// Returns the highest protocol version of this node.
     pub(crate) fn highest_version(&self) -> u16 {
         self.hello.versions.1
+    }
+
+    /// Returns the highest version of the messages of clients and observers that this node speaks.
+    pub(crate) fn highest_client_version(&self) -> u16 {
+        if self.highest_version() < VERSIONS.1 { CLIENT_VERSIONS.0 } else { CLIENT_VERSIONS.1 }
     }
 
     /// Returns the protocol version of the link to a member.

@@ -22,7 +22,7 @@ use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, Stor
 
 /// The lowest and highest supported protocol version: that of the release before, and that of this
 /// one. The table of [`Service`] has the version of each of its messages.
-pub(crate) const VERSIONS: (u16, u16) = (6, 7);
+pub(crate) const VERSIONS: (u16, u16) = (7, 8);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;

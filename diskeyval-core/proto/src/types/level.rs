@@ -23,7 +23,7 @@ impl Level {
     pub(crate) const HIGHEST: Level = Level::Four;
 
     /// The highest level that every supported protocol version has.
-    pub(crate) const SHARED: Level = Level::Three;
+    pub(crate) const SHARED: Level = Level::Four;
 
     /// Returns the highest level that the programs of a protocol version understand.
     pub(crate) fn of_protocol(version: u16) -> Level {
@@ -43,8 +43,7 @@ impl Level {
     /// Returns the first supported protocol version whose programs understand this level.
     pub(crate) fn protocol(self) -> u16 {
         match self {
-            Level::One | Level::Two | Level::Three => 6,
-            Level::Four => 7,
+            Level::One | Level::Two | Level::Three | Level::Four => 7,
         }
     }
 
@@ -52,8 +51,7 @@ impl Level {
     /// understand this level.
     pub(crate) fn client_version(self) -> u16 {
         match self {
-            Level::One | Level::Two | Level::Three => 7,
-            Level::Four => 8,
+            Level::One | Level::Two | Level::Three | Level::Four => 8,
         }
     }
 

@@ -11,11 +11,11 @@ use crate::trace::notes::name;
 use crate::trace::observe::{Time, Turn, Violation};
 
 /// The highest protocol version of the release before.
-pub(crate) const OLD_PROTOCOL: u16 = 6;
+pub(crate) const OLD_PROTOCOL: u16 = 7;
 
 /// The highest level of the log that it understands, which is also the highest format of a
 /// directory that it opens.
-pub(crate) const OLD_LEVEL: u16 = 3;
+pub(crate) const OLD_LEVEL: u16 = 4;
 
 #[derive(Clone, Hash)]
 pub(crate) struct Upgrades {
@@ -72,10 +72,10 @@ impl Upgrades {
             () if !self.was_asked && !self.has_discovery => {
                 ("U2", "has a new kind of log entry, but there was no batch")
             }
-            () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
-            () if !self.was_asked_for_level_four => {
-                ("U2", "has left the release before behind, but there was no count or append")
+            () if turn.engine.level() >= 4 && !self.was_asked_for_level_four => {
+                ("U2", "has a log of level 4, but there was no count or append")
             }
+            () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
             () if self.nodes[turn.node].is_old => {
                 ("U1", "has a log entry that its older program does not understand")
             }

@@ -9,7 +9,6 @@ use super::outside::time_to_be_served;
 use super::{Bounds, await_answers, converge, explained, must, too_late, work_under_load};
 use crate::cluster::World;
 use crate::trace::observe::Violation;
-use crate::workload::procedures::ranges;
 
 pub(super) fn finish(
     world: &mut World<'_>,
@@ -84,10 +83,6 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
         }
     }
     let waits = world.program_waits_for();
-    let waits_for_tally = waits.as_ref().is_some_and(|what| what.contains(ranges::ONLY_ADDS));
-    if world.variants.has_ranges() && world.has_lost_old_member() && !waits_for_tally {
-        return Ok(());
-    }
     let waits = waits.map(|what| format!("waits for {what}, and "));
     let (what, within) = (
         format!("the program {}is not finished", waits.unwrap_or_default()),

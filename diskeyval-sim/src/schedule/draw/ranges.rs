@@ -6,9 +6,8 @@ use diskeyval_proto::internal::SmallSort;
 
 use super::{Wishes, budget, programs, replicas, scenarios};
 use crate::schedule::choice::Choices;
-use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::{ExtraSetting, Scenario};
-use crate::schedule::plan::{Ask, Deed, OUTSIDE, PROGRAMS, Plan, Request, Rest, What};
+use crate::schedule::plan::{Ask, Deed, OUTSIDE, PROGRAMS, Plan, Request, What};
 use crate::schedule::steps::Discovery;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
@@ -36,13 +35,6 @@ fn with_fixed_peers(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         scenarios::draw_old_programs(choices, &plan.setting, &mut plan.deeds);
         plan.deeds.retain(|deed| deed.at < plan.setting.hostile);
         plan.deeds.small_sort_by_key(|deed| deed.at);
-    }
-    // A member that was last seen with the release before keeps the first append out, until it is
-    // back with the present one.
-    let is_old =
-        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::OldProgram);
-    if plan.deeds.iter().any(is_old) {
-        plan.setting.rest = Rest::Fine;
     }
     let mut plan = programs::with_programs(plan, wishes);
     if wishes.hostile.is_none() {

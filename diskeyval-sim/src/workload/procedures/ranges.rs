@@ -23,10 +23,7 @@ use crate::workload::program::Wish;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
-pub(super) const ALL: &[&str] = &["seats", ONLY_ADDS, "append", "cursor"];
-
-/// The program that neither counts nor appends, and so has to go on beside the release before, too.
-pub(crate) const ONLY_ADDS: &str = "tally";
+pub(super) const ALL: &[&str] = &["seats", "tally", "append", "cursor"];
 
 /// The prefix of the keys that remote clients may use.
 pub(crate) const ALLOWED: &str = "app/";
@@ -124,9 +121,6 @@ impl Caller {
 
     fn note_error(&self, error: &Error) {
         match error {
-            Error::Refused(Refusal::NotYet { .. }) => {
-                self.cover("ranges: refused beside the release before")
-            }
             Error::Refused(
                 Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
             ) => {

@@ -46,7 +46,7 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
     cluster.delay_to_client = Duration::from_secs(3600);
     let (old, new) = (ConnId(FIRST_CONN * 2), ConnId(FIRST_CONN * 2 + 1));
     let leader = cluster.leader();
-    for (conn, highest) in [(old, 6), (new, 7)] {
+    for (conn, highest) in [(old, 7), (new, 8)] {
         let who = Identity::Client("web".into());
         let inbox = &mut cluster.world.nodes[leader].inbox;
         inbox.push(Input::Opened { conn, who, origin: Origin::Accepted });
@@ -70,26 +70,14 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
         Frame::parse(&decoder.next().expect("a good frame").expect("an answer"))
             .expect("a good message")
     };
-    assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 7, .. })));
+    assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 8, .. })));
     assert!(
         matches!(first_frame(old), Frame::Goodbye { reason } if reason.contains("upgrade the older program"))
     );
 }
 
 #[test]
-fn the_goodbye_of_a_node_that_is_too_old_gets_the_remedy_once() {
-    let of_old_node =
-        "it speaks versions 7 to 7 of the protocol, and this node none of them".into();
-    for text in [of_old_node, CloseReason::Version { theirs: (1, 6) }.to_string()] {
-        assert_eq!(
-            CloseReason::of_goodbye(text).to_string().matches("upgrade the older program").count(),
-            1
-        );
-    }
-}
-
-#[test]
-fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
+fn a_client_gets_the_status_of_its_node() {
     let mut cluster = web();
     cluster.batch(Op::set("a", "1")).expect("a write");
     cluster.run(Duration::from_secs(2));
@@ -104,13 +92,6 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
     );
     assert!(
         matches!(told.revision_ages.of(told.last_applied.0), crate::types::Age::About(age) if age.as_secs() >= 1)
-    );
-
-    cluster.client.questions.repeat_all(6);
-    let refused = cluster.answer(Request::Status);
-    assert!(
-        matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))),
-        "{refused:?}"
     );
 }
 

@@ -44,27 +44,17 @@ fn a_check_needs_the_right_to_read_all_of_its_keys_and_an_append_its_bare_prefix
 }
 
 #[test]
-fn beside_the_release_before_a_client_is_told_why_and_keeps_its_connection() {
+fn a_node_of_the_release_before_takes_the_first_append_and_reads_ranges() {
     let mut cluster = web();
     cluster.is_old[2] = true;
     cluster.restart(2, 20);
     cluster.run(Duration::from_secs(5));
-    for (is_at_old_node, why) in [(true, OLD_NODE), (false, "runs an older version")] {
+    for is_at_old_node in [true, false] {
         cluster.connect_to(|node| (node == 2) == is_at_old_node);
-        let link = cluster.link();
-        let error = cluster.batch(Op::append("feed/", "a")).expect_err("n3 does not understand it");
-        assert!(
-            matches!(error, Error::Refused(Refusal::NotYet { .. }))
-                && error.to_string().contains(why),
-            "{error}"
-        );
-        assert_eq!(
-            matches!(cluster.answer(look_up(KeyRange::all())), Answer::LookedUp(Err(_))),
-            is_at_old_node
-        );
-        assert!(cluster.batch(Op::set("k", "v")).is_ok() && cluster.link() == link);
+        cluster.batch(Op::append("feed/", "a")).expect("n3 understands it");
+        assert!(matches!(cluster.answer(look_up(KeyRange::all())), Answer::LookedUp(Ok(_))));
     }
-    assert!((0..3).all(|node| cluster.status(node).level == 2));
+    assert!((0..3).all(|node| cluster.status(node).level == 4));
 }
 
 #[test]

@@ -43,8 +43,8 @@ use crate::store::gate::Receipt;
 use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientReply};
 use crate::types::{
-    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, Level, NodeId, Status,
-    Term, Timer,
+    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, NodeId, Status, Term,
+    Timer,
 };
 use feed_start::FeedStart;
 pub(super) use mode::Mode;
@@ -61,8 +61,8 @@ pub(super) struct Subscription {
     pub(super) uplink: Uplink,
     /// Whether the node wants the feed, or only the member's status (`subscription/mode.rs`).
     pub(super) mode: Mode,
-    /// The highest level of entries that this program understands.
-    level: Level,
+    /// The highest version of the messages that this program speaks.
+    highest_version: u16,
     /// What has arrived, and is not stored or handled yet.
     backlog: Backlog,
     /// Where in the log the feed begins (`subscription/feed_start.rs`).
@@ -109,13 +109,13 @@ impl Subscription {
         cluster: ClusterId,
         uplink: Uplink,
         mode: Mode,
-        level: Level,
+        highest_version: u16,
     ) -> Subscription {
         Subscription {
             cluster,
             uplink,
             mode,
-            level,
+            highest_version,
             backlog: Backlog::default(),
             feed_start: FeedStart::default(),
             caught_up: None,
@@ -155,7 +155,7 @@ impl Subscription {
             self.choose_feed_start(node.raft);
         }
         let (cluster, after) = (self.cluster, self.wants_entries_after());
-        let versions = (CLIENT_VERSIONS.0, self.level.client_version());
+        let versions = (CLIENT_VERSIONS.0, self.highest_version);
         let hello = || ClientMessage::Observe { versions, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }

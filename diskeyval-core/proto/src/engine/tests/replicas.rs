@@ -112,7 +112,7 @@ impl Fleet {
         limits.memory_bytes = self.memory_bytes;
         let mut settings = config.validate().expect("valid");
         settings.follow_memory_limit(&given);
-        settings.highest_protocol = (self.old == Some(node)).then_some(6);
+        settings.highest_protocol = (self.old == Some(node)).then_some(7);
         let engine = Engine::open(settings, Seed::from_u64(self.starts));
         let inbox = alloc::vec![Input::Listen { changes: true }];
         self.world.nodes[node] = Node { id: config.node_id, engine: Some(engine), inbox };
@@ -327,22 +327,17 @@ fn an_observer_reads_writes_and_reports_changes_through_the_loss_of_its_member()
 }
 
 #[test]
-fn an_observer_of_the_release_before_is_told_why_once_the_cluster_appends() {
+fn an_observer_of_the_release_before_is_served_after_the_first_append() {
     let mut fleet = Fleet::with_observers(1);
     fleet.old = Some(11);
     fleet.start();
     fleet.until_it_is(11, &Standing::Observer);
-    let before = fleet.set(11, "1");
+    fleet.set(11, "1");
     let appended = fleet.ask(10, Request::Batch(Op::append("feed/", "a").into()));
     assert!(matches!(&appended, Answer::Batched(Ok(result)) if result.applied), "{appended:?}");
-    fleet.pass(Duration::from_secs(3));
-    assert_eq!(fleet.changes(11).last(), Some(&before));
-    let Answer::Read(Err(error)) =
-        fleet.ask(11, Request::Get { key: "k".into(), read: Read::Linearizable })
-    else {
-        panic!("no member may serve it")
-    };
-    assert!(error.to_string().contains("speaks versions 7 to 7"), "{error}");
+    let after = fleet.set(10, "2");
+    assert_eq!(fleet.get(11, "k", Read::Linearizable), Some("2".into()));
+    assert_eq!(fleet.changes(11).last(), Some(&after));
 }
 
 #[test]

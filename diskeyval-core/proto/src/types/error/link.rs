@@ -135,17 +135,6 @@ pub enum CloseReason {
 }
 
 impl CloseReason {
-    /// Returns the reason for the goodbye that a client has got. A node that is too old for it
-    /// names no remedy, so this adds one.
-    pub(crate) fn of_goodbye(text: String) -> CloseReason {
-        let lacks_remedy = text.ends_with(NO_COMMON_VERSION);
-        CloseReason::Goodbye(if lacks_remedy {
-            alloc::format!("{text}: {HOW_TO_UPGRADE}")
-        } else {
-            text
-        })
-    }
-
     /// Returns `true` if the peer belongs to another cluster whose CA this node trusts.
     pub(crate) fn is_of_another_cluster(&self) -> bool {
         matches!(self, CloseReason::ClusterName { .. } | CloseReason::OtherCluster { .. })
@@ -155,11 +144,6 @@ impl CloseReason {
 /// Part of the wire protocol: nodes compare these texts, in every version.
 const SUPERSEDED: &str = "another life of it was given its seat meanwhile";
 const REPLACED: &str = "another connection to the same node is kept";
-
-/// Every release says this of a version.
-const NO_COMMON_VERSION: &str = "of the protocol, and this node none of them";
-const HOW_TO_UPGRADE: &str = "upgrade the older program. Nodes before 0.1.7 must go to 0.1.7 \
-                              first, or all be stopped and upgraded together";
 
 impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -230,7 +214,9 @@ impl fmt::Display for CloseReason {
             CloseReason::Version { theirs } => {
                 write!(
                     f,
-                    "it speaks versions {} to {} {NO_COMMON_VERSION}: {HOW_TO_UPGRADE}",
+                    "it speaks versions {} to {} of the protocol, and this node none of them: \
+                     upgrade the older program. Nodes before 0.2.0 must go to 0.2.0 first, or \
+                     all be stopped and upgraded together",
                     theirs.0, theirs.1
                 )
             }

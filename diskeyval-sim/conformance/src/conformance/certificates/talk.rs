@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The oldest version of the protocol that a node speaks.
-const VERSION: u16 = 6;
+const VERSION: u16 = 7;
 
 /// The hello of one side of a connection.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

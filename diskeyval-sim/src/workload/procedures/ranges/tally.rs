@@ -2,7 +2,7 @@
 
 use diskeyval_core::{Error, Expiry};
 
-use super::{Caller, ONLY_ADDS, Observed};
+use super::{Caller, Observed};
 use crate::schedule::choice::Choices;
 use crate::workload::procedures::programs::number;
 
@@ -44,7 +44,7 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
     caller.transaction(body).await?;
     if adds {
         caller.book.borrow_mut().ranges.added += 1;
-        caller.complete(ONLY_ADDS, "ranges: an addition in a transaction");
+        caller.complete("tally", "ranges: an addition in a transaction");
     }
     if reads && is_chained {
         caller.cover("ranges: a chained read of a sum");
