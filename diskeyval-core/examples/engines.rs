@@ -2,10 +2,11 @@
 //! sockets and without TLS. The work of all of them is counted.
 //!
 //! ```text
-//! cargo run --release -p diskeyval-core --example engines                    # rate and allocations
-//! cargo run --release -p diskeyval-core --example engines -- --instructions  # needs valgrind
-//! cargo run --release -p diskeyval-core --example engines -- --history       # does a long history cost more?
-//! cargo run --release -p diskeyval-core --example engines -- --expiring      # 100,000 keys a second that expire
+//! engines='cargo run --release -p diskeyval-core --example engines --'
+//! $engines                 # rate and allocations
+//! $engines --instructions  # needs valgrind
+//! $engines --history       # does a long history cost more?
+//! $engines --expiring      # 100,000 keys a second that expire
 //! ```
 //!
 //! Load: 16-byte keys out of 100,000, all of them there before anything is counted; 100-byte

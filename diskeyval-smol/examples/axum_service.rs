@@ -6,7 +6,8 @@
 //! id=$(curl -s 127.0.0.1:3000/login -d ada)
 //! curl -X POST 127.0.0.1:3000/seats/7 -H "authorization: Bearer $id"   # seat 7 is yours
 //! curl 127.0.0.1:3000/revenue                                          # 50, a second later
-//! cargo test -p diskeyval-smol --example axum_service --config docs/simulated/config.toml   # the same code in the simulator
+//! # The same code in the simulator:
+//! cargo test -p diskeyval-smol --example axum_service --config docs/simulated/config.toml
 //! ```
 //!
 //! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead,

@@ -31,7 +31,8 @@ fn main() -> Result<(), Box<dyn Error>> {
                     "locks" => locks.push(node.lock(name, Duration::from_secs(10)).await?),
                     _ => {
                         let ops = (0..100).map(|key| Op::set(format!("other/{key}"), vec![0; 100]));
-                        _ = node.batch(ops.collect::<Vec<_>>()).await?; // without conditions, it always applies
+                        // Without conditions, it always applies.
+                        _ = node.batch(ops.collect::<Vec<_>>()).await?;
                     }
                 }
             }

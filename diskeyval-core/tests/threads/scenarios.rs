@@ -24,7 +24,12 @@ pub(crate) struct Scenario {
 
 macro_rules! scenarios {
     ($($run:ident: $seeds:expr, $must_reach:expr;)*) => {
-        &[$(Scenario { name: stringify!($run), run: $run, seeds: $seeds, must_reach: $must_reach }),*]
+        &[$(Scenario {
+            name: stringify!($run),
+            run: $run,
+            seeds: $seeds,
+            must_reach: $must_reach,
+        }),*]
     };
 }
 

@@ -23,7 +23,8 @@ const CLOCK: usize = 1;
 thread_local! {
     static SEED: Cell<u64> = const { Cell::new(0) };
     static STALLS: Cell<u64> = const { Cell::new(0) };
-    static REACHED: RefCell<BTreeSet<(&'static str, u64)>> = const { RefCell::new(BTreeSet::new()) };
+    static REACHED: RefCell<BTreeSet<(&'static str, u64)>> =
+        const { RefCell::new(BTreeSet::new()) };
 }
 
 /// Runs a scenario once for each seed. Returns how many seeds have [reached](reach) each state.

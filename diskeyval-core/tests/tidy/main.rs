@@ -230,7 +230,7 @@ fn no_message_names_its_sender() {
     }
 }
 
-// ---- Reading the sources -------------------------------------------------------------------------------
+// ---- Reading the sources ------------------------------------------------------------------------
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")

@@ -182,7 +182,8 @@ mod tests {
     fn answers_reach_their_requests_and_an_incomplete_line_is_ignored() {
         let (child, events) = shell(
             r#"read setup; read first; read second; read third
-            echo '{"Event":7}'; echo '{"Answer":[2,"b"]}'; echo '{"Answer":[1,"a"]}'; printf '{"Event":8}'"#,
+            echo '{"Event":7}'; echo '{"Answer":[2,"b"]}'; echo '{"Answer":[1,"a"]}'
+            printf '{"Event":8}'"#,
         );
         let [first, second, third] = [(); 3].map(|()| child.ask::<String>(&()));
         assert_eq!(first.recv().as_deref(), Ok("a"));

@@ -161,8 +161,10 @@ fn a_stale_read() {
 /// Returns whether some operation has read the value, or swapped it.
 fn is_observed(records: &[Record], key: &str, value: &str) -> bool {
     records.iter().filter_map(operation).any(|other| {
-        let swaps =
-            matches!(&other.action, Action::CompareAndSet { expect, .. } if expect.as_deref() == Some(value));
+        let swaps = matches!(
+            &other.action,
+            Action::CompareAndSet { expect, .. } if expect.as_deref() == Some(value)
+        );
         other.key == key && (swaps || read_value(other) == Some(value))
     })
 }

@@ -3,8 +3,14 @@
 
 use crate::common::{prints, refuses, sim, told, word_after};
 
-const SET: &str = r#"{"client":1,"op":"set","key":"k","value":"v","expect":null,"call":1,"return":2,"outcome":"ok","result":null}"#;
-const STALE: &str = r#"{"client":2,"op":"get","key":"k","value":null,"expect":null,"call":3,"return":4,"outcome":"ok","result":null}"#;
+const SET: &str = concat!(
+    r#"{"client":1,"op":"set","key":"k","value":"v","expect":null,"#,
+    r#""call":1,"return":2,"outcome":"ok","result":null}"#,
+);
+const STALE: &str = concat!(
+    r#"{"client":2,"op":"get","key":"k","value":null,"expect":null,"#,
+    r#""call":3,"return":4,"outcome":"ok","result":null}"#,
+);
 
 #[test]
 fn a_correct_history_exits_with_0() {

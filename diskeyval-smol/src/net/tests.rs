@@ -6,6 +6,7 @@ mod with_table;
 use std::io::Write;
 use std::time::Duration;
 
+use diskeyval_sim::conformance::sockets::handshakes;
 use futures_lite::future::block_on;
 
 use super::*;
@@ -30,8 +31,7 @@ diskeyval_sim::socket_tests!(Tested);
 
 #[test]
 fn handshakes_that_have_begun_come_first() {
-    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Tested>(
-    );
+    handshakes::handshakes_that_have_begun_come_first::<Tested>();
 }
 
 /// A refused peer that keeps sending must not occupy the thread that all connections share.

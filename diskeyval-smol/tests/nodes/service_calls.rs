@@ -169,9 +169,8 @@ fn scans_may_overlap_run_backwards_and_be_given_up() {
 fn a_counter_expires_from_its_creation() {
     passes(async |node| {
         for expected in [1, 2, 3, 1] {
-            assert!(
-                matches!(node.add_expiring("rate", 1, S * 5).await?, Added::Value { value, .. } if value == expected)
-            );
+            let added = node.add_expiring("rate", 1, S * 5).await?;
+            assert!(matches!(added, Added::Value { value, .. } if value == expected));
             node.sleep(S * 2).await;
         }
         Ok(())

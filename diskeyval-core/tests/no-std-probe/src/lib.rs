@@ -2,7 +2,8 @@
 //! a panic handler of its own, and there can be only one.
 //!
 //! ```text
-//! cargo check --locked --manifest-path diskeyval-core/tests/no-std-probe/Cargo.toml --target-dir target/no-std-probe
+//! cargo check --locked --manifest-path diskeyval-core/tests/no-std-probe/Cargo.toml \
+//!     --target-dir target/no-std-probe
 //! ```
 //!
 //! With `--features std-through-tls` the same must fail, by E0152 (duplicate lang item

@@ -47,19 +47,39 @@ pub(crate) struct FloodArgs {
     seconds: Duration,
 
     /// Number of connections per wave that send nothing
-    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u16).range(..=20_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1000,
+        value_parser = clap::value_parser!(u16).range(..=20_000)
+    )]
     silent: u16,
 
     /// Number of connections per wave that send one byte per second
-    #[arg(long, value_name = "N", default_value_t = 200, value_parser = clap::value_parser!(u16).range(..=20_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 200,
+        value_parser = clap::value_parser!(u16).range(..=20_000)
+    )]
     slow: u16,
 
     /// Number of connections per wave that announce a message of the largest length
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(..=20_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 50,
+        value_parser = clap::value_parser!(u16).range(..=20_000)
+    )]
     bombs: u16,
 
     /// Number of writes per second
-    #[arg(long, value_name = "N", default_value_t = 500, value_parser = clap::value_parser!(u32).range(1..=20_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 500,
+        value_parser = clap::value_parser!(u32).range(1..=20_000)
+    )]
     writes: u32,
 
     /// Print the results as one JSON object instead of text

@@ -30,7 +30,13 @@ pub(crate) struct ScenarioArgs {
 
     /// Instead, run identical replicas that find each other by a name. They are scaled, replaced,
     /// killed and moved, which takes about two minutes. Needs Linux with user namespaces
-    #[arg(long, conflicts_with_all = ["nodes", "seconds", "disturb_every", "disturb_for", "kills", "reshape", "mixed", "remote", "memory", "data", "record", "json"])]
+    #[arg(
+        long,
+        conflicts_with_all = [
+            "nodes", "seconds", "disturb_every", "disturb_for", "kills", "reshape", "mixed",
+            "remote", "memory", "data", "record", "json",
+        ]
+    )]
     pub(crate) discover: bool,
 
     /// With `--discover`: run a service that embeds a node, with temporary directories in three
@@ -38,14 +44,25 @@ pub(crate) struct ScenarioArgs {
     /// `rollout` (by 25 %), `kill` (a rollout by SIGKILL), `zones` (each is lost in turn) or `idle`
     /// (processor time and traffic). Also needs the program `ip`
     #[cfg(unix)]
-    #[arg(long, value_name = "NAME:SIZE", requires = "discover", conflicts_with_all = ["clients", "history"], value_delimiter = ',')]
+    #[arg(
+        long,
+        value_name = "NAME:SIZE",
+        requires = "discover",
+        conflicts_with_all = ["clients", "history"],
+        value_delimiter = ','
+    )]
     pub(super) scenario: Vec<Scenario>,
 
     /// With `--discover`: run that service with 30 MB of data and up to 15 replicas, and draw its
     /// events from this seed: any survivors, blue/green, drains, late successors, mixed directories
     /// and single kills
     #[cfg(unix)]
-    #[arg(long, value_name = "N", requires = "discover", conflicts_with_all = ["clients", "history", "scenario"])]
+    #[arg(
+        long,
+        value_name = "N",
+        requires = "discover",
+        conflicts_with_all = ["clients", "history", "scenario"]
+    )]
     pub(super) seed: Option<u64>,
 
     /// With `--seed`: begin events for so many minutes, and each kind at least once
@@ -69,7 +86,13 @@ pub(crate) struct ScenarioArgs {
     pub(super) remote: bool,
 
     /// Delay the bytes between the nodes by one to two times this, in each direction
-    #[arg(long, value_name = "MS", default_value_t = 0, value_parser = value_parser!(u8).range(..=25), conflicts_with_all = ["reshape", "discover"])]
+    #[arg(
+        long,
+        value_name = "MS",
+        default_value_t = 0,
+        value_parser = value_parser!(u8).range(..=25),
+        conflicts_with_all = ["reshape", "discover"]
+    )]
     pub(super) delay_ms: u8,
 }
 
@@ -97,7 +120,12 @@ Exit codes:
 )]
 pub(crate) struct FailoverArgs {
     /// Number of rounds, each with a new cluster
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..=10_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 20,
+        value_parser = value_parser!(u32).range(1..=10_000)
+    )]
     pub(super) rounds: u32,
 
     /// Run memory-only nodes

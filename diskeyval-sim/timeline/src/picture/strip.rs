@@ -27,7 +27,8 @@ impl Strip<'_> {
             return String::new();
         }
         format!(
-            r#"<i class="{class}" style="left:{};width:{}" title="{label}: {} to {} {}">{label}</i>"#,
+            "<i class=\"{class}\" style=\"left:{};width:{}\" \
+             title=\"{label}: {} to {} {}\">{label}</i>",
             percent(from),
             percent(to - from),
             (self.time)(from),

@@ -62,14 +62,20 @@ macro_rules! store {
                     Op::HotLock => self.lock(HOT, TTL)$(.$wait)??.unlock()$(.$wait)??,
                     Op::HotUpdate => _ = self.update(HOT, incremented)$(.$wait)??,
                     Op::HotAdd => _ = self.add(HOT, 1)$(.$wait)??,
-                    Op::Transaction => self.transaction(|keys| increment_pair(keys, &key))$(.$wait)??,
+                    Op::Transaction => {
+                        self.transaction(|keys| increment_pair(keys, &key))$(.$wait)??
+                    }
                 }
                 Ok(())
             }
 
             async fn status(&self) -> Result<Status> {
                 let Metrics { commits_applied, persistence_saves, .. } = self.metrics();
-                Ok(Status { leads: self.is_leader(), entries: Some(commits_applied), fsyncs: Some(persistence_saves) })
+                Ok(Status {
+                    leads: self.is_leader(),
+                    entries: Some(commits_applied),
+                    fsyncs: Some(persistence_saves),
+                })
             }
         }
     };

@@ -39,11 +39,21 @@ pub(crate) struct WideArgs {
     through: Vec<Setup>,
 
     /// The groups of cases [default: all]
-    #[arg(long, value_name = "GROUP,…", value_delimiter = ',', value_parser = Vec::from_iter(GROUPS.iter().map(|group| group.name)))]
+    #[arg(
+        long,
+        value_name = "GROUP,…",
+        value_delimiter = ',',
+        value_parser = Vec::from_iter(GROUPS.iter().map(|group| group.name))
+    )]
     groups: Vec<String>,
 
     /// How often everything is measured. The least time counts
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(u16).range(1..)
+    )]
     rounds: u16,
 
     /// Also time the cases of the Redis port with this server, at 10 N
