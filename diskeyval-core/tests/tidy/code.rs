@@ -16,9 +16,7 @@ pub(crate) fn test_modules(path: &str, text: &str) -> Vec<String> {
     lines
         .windows(2)
         .filter(|pair| is_test_attribute(pair[0]))
-        .filter_map(|pair| {
-            pair[1].trim_start_matches("pub(crate) ").strip_prefix("mod ")?.strip_suffix(';')
-        })
+        .filter_map(|pair| pair[1].trim_start_matches("pub(crate) ").strip_circumfix("mod ", ';'))
         .map(|module| format!("{folder}/{module}"))
         .collect()
 }

@@ -1,11 +1,12 @@
 //! Checks the sources and documents of the whole repository.
 //!
-//! The rules are data, in `dependencies.rs` and `words.rs`. If a rule has to change, change it with
-//! its reason in the same commit.
+//! The rules are data, in `dependencies.rs`, `width.rs` and `words.rs`. If a rule has to change,
+//! change it with its reason in the same commit.
 
 mod code;
 mod dependencies;
 mod texts;
+mod width;
 mod wire;
 mod words;
 
@@ -43,7 +44,7 @@ fn every_relative_link_leads_somewhere() {
     let mut broken = Vec::new();
     for path in files(&root, &["md"]) {
         let text = fs::read_to_string(root.join(&path)).expect("readable");
-        let folder = root.join(&path).parent().map(Path::to_path_buf).unwrap_or_default();
+        let folder = root.join(&path).parent().map_or_default(Path::to_path_buf);
         for target in links(&text) {
             let (file, anchor) =
                 target.split_once('#').map_or((target.as_str(), None), |(f, a)| (f, Some(a)));
@@ -246,31 +247,36 @@ fn report(broken: &[String]) {
 
 /// Returns the paths, from `root`, of all files with one of these extensions, or with such a name.
 fn files(root: &Path, endings: &[&str]) -> Vec<String> {
-    fn walk(root: &Path, folder: &Path, endings: &[&str], found: &mut Vec<String>) {
+    files_where(root, |path| has_ending(path, endings))
+}
+
+fn has_ending(path: &str, endings: &[&str]) -> bool {
+    path.rsplit(['.', '/']).next().is_some_and(|ending| endings.contains(&ending))
+}
+
+/// Returns the paths, from `root`, that are wanted. It leaves out what builds have made.
+fn files_where(root: &Path, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
+    fn walk(root: &Path, folder: &Path, found: &mut Vec<String>) {
         let mut entries: Vec<PathBuf> = fs::read_dir(folder)
             .expect("a folder")
             .map(|entry| entry.expect("an entry").path())
             .collect();
         entries.sort();
         for path in entries {
-            let name = path
-                .file_name()
-                .map(|name| name.to_string_lossy().into_owned())
-                .unwrap_or_default();
-            if path.is_dir() {
-                if !name.starts_with("target")
-                    && !matches!(name.as_str(), ".git" | "book" | "internals-book")
-                {
-                    walk(root, &path, endings, found);
-                }
-            } else if name.rsplit('.').next().is_some_and(|ending| endings.contains(&ending)) {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            if !path.is_dir() {
                 let path = path.strip_prefix(root).expect("below the top");
                 found.push(path.to_string_lossy().replace('\\', "/"));
+            } else if !name.starts_with("target")
+                && !matches!(&*name, ".git" | "book" | "internals-book")
+            {
+                walk(root, &path, found);
             }
         }
     }
     let mut found = Vec::new();
-    walk(root, root, endings, &mut found);
+    walk(root, root, &mut found);
+    found.retain(|path| is_wanted(path));
     assert!(!found.is_empty(), "nothing to check below {}", root.display());
     found
 }
