@@ -11,6 +11,7 @@
 // It drives the core from outside, and measures real time.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 
+use std::assert_matches;
 use std::hint::black_box;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant as Clock};
@@ -66,7 +67,7 @@ fn filled() -> View {
         // The factor has no divisor in common with the number of keys.
         let key = format!("key-{:012}", n * 7919 % KEYS);
         let written = ask(&mut engine, Request::Write(Command::set(key, vec![b'v'; 100])));
-        assert!(matches!(written, Answer::Written(Ok(_))), "{written:?}");
+        assert_matches!(written, Answer::Written(Ok(_)));
     }
     match ask(&mut engine, Request::View) {
         Answer::View(view) => view,

@@ -1,5 +1,6 @@
 //! A node in a program without the feature `redis`.
 
+use std::assert_matches;
 use std::future::pending;
 use std::net::TcpListener;
 use std::time::Duration;
@@ -36,6 +37,6 @@ fn a_configured_port_is_refused_with_the_name_of_the_feature() {
     let redis = Redis::listen("127.0.0.1", 0).expect("an address");
     let error =
         start_with(Some(redis)).expect_err("this test needs a build without the feature `redis`");
-    assert!(matches!(error, StartError::Config(ConfigError::NoRedis)), "{error:?}");
+    assert_matches!(error, StartError::Config(ConfigError::NoRedis));
     assert!(error.to_string().contains("the feature `redis`"), "{error}");
 }

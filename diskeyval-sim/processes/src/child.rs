@@ -1,7 +1,6 @@
 //! A child process that takes requests, from the side of its parent.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::{ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -22,7 +21,7 @@ pub struct Child {
     input: Mutex<ChildStdin>,
     waiting: Arc<Mutex<Waiting>>,
     /// Closed when all output of the process was read.
-    end: Mutex<Receiver<Infallible>>,
+    end: Mutex<Receiver<!>>,
 }
 
 /// Requests without an answer.

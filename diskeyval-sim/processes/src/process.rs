@@ -143,15 +143,14 @@ fn read_all(pipe: Option<impl Read + Send + 'static>) -> Receiver<Vec<u8>> {
 /// Ends this process together with its parent, even while its threads are frozen. The signal
 /// depends on the thread that started the process, which is the main thread. If the parent has
 /// ended before, the end of the orders shows that.
-#[cfg(any(target_os = "linux", target_os = "android", target_os = "freebsd"))]
 pub fn end_with_parent() -> io::Result<()> {
-    Ok(rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?)
-}
-
-/// The kernel has no such signal. A frozen process ends after it continues.
-#[cfg(not(any(target_os = "linux", target_os = "android", target_os = "freebsd")))]
-pub fn end_with_parent() -> io::Result<()> {
-    Ok(())
+    cfg_select! {
+        any(target_os = "linux", target_os = "android", target_os = "freebsd") => {
+            Ok(rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?)
+        }
+        // The kernel has no such signal. A frozen process ends after it continues.
+        _ => Ok(()),
+    }
 }
 
 #[cfg(all(test, unix))]

@@ -292,6 +292,8 @@ fn pump(mut from: TcpStream, mut to: TcpStream, gate: &Gate, number: u64) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const AGES: Duration = Duration::from_secs(60);
@@ -341,9 +343,9 @@ mod tests {
         assert_eq!(&back, b"two.");
 
         proxies.set(0, Passage::Severed);
-        assert!(matches!(stream.read(&mut [0; 4]), Ok(0) | Err(_)), "closed");
+        assert_matches!(stream.read(&mut [0; 4]), Ok(0) | Err(_), "closed");
         let mut refused = dial(&proxies);
-        assert!(matches!(refused.read(&mut [0; 4]), Ok(0) | Err(_)), "closed at once");
+        assert_matches!(refused.read(&mut [0; 4]), Ok(0) | Err(_), "closed at once");
 
         proxies.set(0, Passage::Open);
         says(&mut dial(&proxies), b"back");
@@ -383,7 +385,7 @@ mod tests {
         let address = gone.local_addr().expect("its address");
         drop(gone);
         let proxies = Proxies::new(&[address, address]).expect("proxies");
-        assert!(matches!(dial(&proxies).read(&mut [0; 4]), Ok(0) | Err(_)), "nobody is there");
+        assert_matches!(dial(&proxies).read(&mut [0; 4]), Ok(0) | Err(_), "nobody is there");
         proxies.lead(0, 1, echo());
         says(&mut dial(&proxies), b"here");
     }

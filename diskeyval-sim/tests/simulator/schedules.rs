@@ -274,11 +274,9 @@ fn a_restarted_node_is_admitted_although_its_first_incarnation_never_was() {
 #[test]
 fn no_leader_is_elected_while_votes_wait_for_disks() {
     let (_, notes) = replay("stalled-disk-at-an-election.schedule");
-    let stands = |what: &What| {
-        matches!(
-            what,
-            What::Role { role: RaftRole::Candidate, term, .. } if term.0 == 2
-        )
+    let stands = |what: &What| match what {
+        What::Role { role: RaftRole::Candidate, term, .. } => term.0 == 2,
+        _ => false,
     };
     let stood = first(&notes, stands).expect("somebody stands for election");
     let (led, _) = leads(&notes, 1).expect("another leader");

@@ -1,5 +1,6 @@
 //! Tests the public API of `Sim`.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -185,5 +186,5 @@ fn impossible_settings_are_refused_with_a_remedy() {
     let mut plan = short().plan(0);
     plan.setting.core.clear();
     let error = short().run_plan(&plan, &mut Ticker::default()).expect_err("no core");
-    assert!(matches!(error, Impossible::Plan(_)), "{error}");
+    assert_matches!(error, Impossible::Plan(_));
 }

@@ -1,6 +1,7 @@
 //! The explorer, as a library. `.ci/run` explores the ready-made scopes, and `.ci/release` lets it
 //! find mutants.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use diskeyval_sim::internal::explore::{Bounds, Counts, End, Move, Scope, explore};
@@ -28,7 +29,7 @@ fn without_recovery(moves: u32) -> Bounds {
 
 fn finished(scope: &Scope, bounds: &Bounds) -> Counts {
     let explored = explore(scope, bounds, &|_| true);
-    assert!(matches!(explored.end, End::Finished), "{explored:?}");
+    assert_matches!(explored.end, End::Finished, "{explored:?}");
     explored.counts
 }
 
@@ -61,9 +62,9 @@ fn each_message_is_a_place_for_a_move() {
 #[test]
 fn a_budget_ends_the_search() {
     let end = |bounds: Bounds, go_on: bool| explore(&write(), &bounds, &|_| go_on).end;
-    assert!(matches!(end(Bounds { states: 500, ..without_recovery(3) }, true), End::OutOfStates));
-    assert!(matches!(end(Bounds { memory: 3_000, ..without_recovery(3) }, true), End::OutOfMemory));
-    assert!(matches!(end(without_recovery(3), false), End::Cancelled));
+    assert_matches!(end(Bounds { states: 500, ..without_recovery(3) }, true), End::OutOfStates);
+    assert_matches!(end(Bounds { memory: 3_000, ..without_recovery(3) }, true), End::OutOfMemory);
+    assert_matches!(end(without_recovery(3), false), End::Cancelled);
 }
 
 /// A round trip takes longer than an election timeout, so the recovery phase finds no leader.

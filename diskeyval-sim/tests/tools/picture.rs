@@ -7,6 +7,7 @@
 
 mod page;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::env;
 use std::fs;
@@ -92,7 +93,7 @@ fn a_search_jumps_to_what_it_finds() {
     let blocks = notes.iter().filter(|note| matches!(note.what, What::Block { .. })).count();
     assert_eq!(number(&drawn, "found"), blocks);
     let chosen = &notes[number(&drawn, "chosen")];
-    assert!(matches!(chosen.what, What::Block { .. }), "{chosen}");
+    assert_matches!(chosen.what, What::Block { .. }, "{chosen}");
     picture("seven", "", 7, &notes);
     picture("seven-election", "#search=pre-candidate+t2", 7, &notes);
     picture("seven-crash", "#search=crashes", 7, &notes);
@@ -254,7 +255,7 @@ fn look_after(
             .stderr(Stdio::null())
             .output()
             .expect("Chromium runs");
-        String::from_utf8_lossy(&made.stdout).into_owned()
+        String::from_utf8_lossy_owned(made.stdout)
     };
     let dom = chromium(&["--dump-dom"]);
     if kept.is_some() {
@@ -275,8 +276,7 @@ fn look_after(
     let body = dom
         .split_once("<body")
         .and_then(|(_, rest)| rest.split_once('>'))
-        .map(|(tag, _)| tag)
-        .unwrap_or_default();
+        .map_or_default(|(tag, _)| tag);
     assert!(
         script.is_empty() || body.contains("data-used"),
         "the test's script failed: <body{body}>"
@@ -308,7 +308,7 @@ fn browser() -> Option<PathBuf> {
     let on_path = env::split_paths(&path).flat_map(|folder| names.map(|name| folder.join(name)));
     let folder =
         |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
-    let home = env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
+    let home = env::var_os("HOME").map_or_default(PathBuf::from);
     let installed = folder(&home.join(".cache/ms-playwright")).flat_map(|version| {
         ["chrome-linux/chrome", "chrome-linux/headless_shell"].map(|file| version.join(file))
     });

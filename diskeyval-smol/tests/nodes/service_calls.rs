@@ -1,6 +1,7 @@
 //! What a service needs of the handle: comparisons of typed values, TTLs, locks as conditions,
 //! registration.
 
+use std::assert_matches;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -170,7 +171,7 @@ fn a_counter_expires_from_its_creation() {
     passes(async |node| {
         for expected in [1, 2, 3, 1] {
             let added = node.add_expiring("rate", 1, S * 5).await?;
-            assert!(matches!(added, Added::Value { value, .. } if value == expected));
+            assert_matches!(added, Added::Value { value, .. } if value == expected);
             node.sleep(S * 2).await;
         }
         Ok(())

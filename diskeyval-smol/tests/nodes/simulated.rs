@@ -1,5 +1,6 @@
 //! Nodes of this adapter in the simulator.
 
+use std::assert_matches;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -86,7 +87,7 @@ fn timers_are_simulated_and_a_dropped_node_goes_on() {
         assert_eq!(cluster.on_leader(never).await, Some(None));
         cluster.recovered().await;
         let written = cluster.on_leader(|node: Node| async move { node.set("k", "v").await }).await;
-        assert!(matches!(written, Some(Ok(_))), "{written:?}");
+        assert_matches!(written, Some(Ok(_)));
     };
     with(&[]).assert_clean(0..2, || Test::new(body));
 }

@@ -1,5 +1,6 @@
 //! Calls with timeouts, dropped futures and contention, under faults that are written by hand.
 
+use std::assert_matches;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
@@ -170,10 +171,7 @@ fn an_update_that_always_loses_ends_within_its_time_limit() {
         store.sleep(MS * 100).await;
         let began = store.now();
         let lost = store.update("hot", |_| "mine").await;
-        assert!(
-            matches!(lost, Err(Error::Refused(Refusal::Contended { attempts: 10.., .. }))),
-            "{lost:?}"
-        );
+        assert_matches!(lost, Err(Error::Refused(Refusal::Contended { attempts: 10.., .. })));
         assert!(store.now() - began <= SECOND * 2);
     });
 }

@@ -1,6 +1,7 @@
 //! Simulated processes crash, exit and hang as real ones do, and a test can wait for a long time.
 
 use std::cell::{Cell, RefCell};
+use std::mem::DropGuard;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -14,14 +15,6 @@ use crate::service_calls::run;
 const S: Duration = Duration::from_secs(1);
 const N1_CRASHES: &str = "hostile 5s\nat 2s crash n1 n1 group 1 for 1s strength 0";
 
-struct OnDrop<F: FnMut()>(F);
-
-impl<F: FnMut()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        self.0();
-    }
-}
-
 #[track_caller]
 fn passes(outcome: &Outcome) {
     assert!(outcome.passed(), "{outcome}");
@@ -31,7 +24,7 @@ fn passes(outcome: &Outcome) {
 fn a_crash_runs_no_destructor_of_a_supervised_process() {
     thread_local!(static DROPPED: Cell<u32> = const { Cell::new(0) });
     async fn guarded() {
-        let _guard = OnDrop(|| DROPPED.set(DROPPED.get() + u32::from(has_crashed())));
+        let _guard = DropGuard::new((), |()| DROPPED.set(DROPPED.get() + u32::from(has_crashed())));
         std::future::pending().await
     }
     passes(&run(N1_CRASHES, |cluster| async move {
@@ -56,7 +49,7 @@ fn any_other_destructor_can_ask_and_starts_nothing() {
         cluster.on_each_node(move |node: Node| {
             let (cluster, seen) = shared.clone();
             async move {
-                let _guard = OnDrop(|| {
+                let _guard = DropGuard::new((), |()| {
                     seen.borrow_mut().push(has_crashed());
                     drop(node.submit(Command::set("flushed", "")));
                     cluster.spawn(async { panic!("a task has outlived its process") });
@@ -81,8 +74,9 @@ fn only_a_supervised_function_ends_its_tasks_and_starts_again() {
                 let (cluster, counts) = shared.clone();
                 counts.0.update(|starts| starts + 1);
                 cluster.spawn(async move {
-                    let _guard =
-                        OnDrop(|| counts.1.update(|exits| exits + u32::from(!has_crashed())));
+                    let _guard = DropGuard::new((), |()| {
+                        counts.1.update(|exits| exits + u32::from(!has_crashed()));
+                    });
                     std::future::pending::<()>().await;
                 });
                 async move { store.sleep(S * 2).await }

@@ -33,12 +33,12 @@ use reshape::{NEWCOMERS, Reshaped, Reshaper};
 /// Runs the demo.
 pub(crate) fn run(args: &ScenarioArgs) -> Result<(), Failure> {
     if args.discover {
-        #[cfg(unix)]
-        return discovery::run(args);
-        #[cfg(not(unix))]
-        return Err(Failure::input(
-            "--discover needs Linux with user namespaces: run the demo without it",
-        ));
+        return cfg_select! {
+            unix => discovery::run(args),
+            _ => Err(Failure::input(
+                "--discover needs Linux with user namespaces: run the demo without it",
+            )),
+        };
     }
     if args.reshape && usize::from(args.demo.nodes) + NEWCOMERS > MAX_MEMBERS {
         return Err(Failure::input(format!(

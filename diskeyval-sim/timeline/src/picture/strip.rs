@@ -55,8 +55,7 @@ impl Strip<'_> {
             )
         };
         let ticks: String = (0..=TICKS).map(tick).collect();
-        let opening =
-            opening.map(|at| format!(r#" data-open="{}""#, at.as_nanos())).unwrap_or_default();
+        let opening = opening.map_or_default(|at| format!(r#" data-open="{}""#, at.as_nanos()));
         let (length, unit) = (self.length.as_nanos(), self.unit);
         format!(
             "<div id=\"overview\" data-length=\"{length}\"{opening}>\n{lanes}<b>{unit}</b><div \
