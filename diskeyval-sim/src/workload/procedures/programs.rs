@@ -127,7 +127,7 @@ async fn count(handle: Handle, place: Place, mut choices: Choices<'static>, book
                 }
                 match kind {
                     0 => {
-                        drop(interrupt(handle, &mut choices, count_once(handle, place, book)).await)
+                        interrupt(handle, &mut choices, count_once(handle, place, book)).await;
                     }
                     1 => {
                         let read = count_reader(place, book);
@@ -233,7 +233,7 @@ async fn keep_copy(handle: Handle, place: Place, book: Shared) {
         while let Some(event) = watcher.next().await {
             match event {
                 WatchEvent::Update(update) => {
-                    drop(copy.insert(update.key.to_vec(), update.revision))
+                    copy.insert(update.key.to_vec(), update.revision);
                 }
                 _ => copy.clear(),
             }

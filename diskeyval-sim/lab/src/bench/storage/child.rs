@@ -17,7 +17,7 @@ pub(super) struct Child {
 impl Child {
     pub(super) fn new(part: Part, args: &StorageArgs, place: &tempfile::TempDir) -> Child {
         let own = std::env::current_exe().unwrap_or_else(|_| "diskeyval".into());
-        let name = part.to_possible_value().map_or_default(|value| value.get_name().into());
+        let name = part.to_possible_value().map_or_default(|value| value.get_name().to_owned());
         let mut command = Command::new(own);
         command.args(["bench", "storage", "--child", &name]).arg("--data").arg(place.path());
         let numbers = [
