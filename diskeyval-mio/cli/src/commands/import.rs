@@ -90,7 +90,7 @@ pub(super) fn run(
                 losses.note(&item);
                 Ok(())
             })?;
-            losses.refuse()?;
+            losses.refuse_unless_accepted(flags)?;
         }
         return Writer::new(target, None, between, flags)
             .write_all(|sink| server.copy(flags.may_be_stale, sink));
@@ -102,15 +102,7 @@ pub(super) fn run(
         ),
         Input::Stream(stream) => {
             let mut pipe = Pipe::new(stream, Temporary::new);
-            let checked = check(&mut pipe, name, flags);
-            if let Some(error) = &pipe.lacks_file {
-                log::warning(&format!(
-                    "the pipe cannot be copied to TMPDIR: {}; so only its beginning is checked \
-                     before the first write",
-                    io_error_text(error)
-                ));
-            }
-            (pipe.lacks_file.is_none().then_some(checked).transpose()?, pipe.rewound())
+            (check_pipe(&mut pipe, name, flags)?, pipe.rewound())
         }
     };
     let mut input = input.map_err(|error| unreadable(name, &error))?;
@@ -120,8 +112,37 @@ pub(super) fn run(
 
 /// Reads a whole file, and writes nothing.
 fn check(input: &mut dyn Read, name: &str, flags: ImportFlags) -> Result<Checked, Failure> {
-    let (mut checked, mut losses, mut last) =
-        (Checked { keys: 0, is_sorted: true }, Losses::default(), None);
+    let mut losses = Losses::default();
+    let checked = survey(input, name, flags, &mut losses)?;
+    losses.refuse_unless_accepted(flags).map(|()| checked)
+}
+
+/// Checks a pipe as far as it can be kept. Returns `None` if that is only its beginning.
+fn check_pipe(pipe: &mut Pipe, name: &str, flags: ImportFlags) -> Result<Option<Checked>, Failure> {
+    let mut losses = Losses::default();
+    let checked = survey(pipe, name, flags, &mut losses);
+    let checked = match &pipe.lacks_file {
+        None => Some(checked?),
+        Some(error) => {
+            log::warning(&format!(
+                "the pipe cannot be copied to TMPDIR: {}; so only its beginning is checked before \
+                 the first write",
+                io_error_text(error)
+            ));
+            None
+        }
+    };
+    losses.refuse_unless_accepted(flags).map(|()| checked)
+}
+
+/// Counts the keys of a file. `losses` gets those that were found, also after a failure.
+fn survey(
+    input: &mut dyn Read,
+    name: &str,
+    flags: ImportFlags,
+    losses: &mut Losses,
+) -> Result<Checked, Failure> {
+    let (mut checked, mut last) = (Checked { keys: 0, is_sorted: true }, None);
     let mut note = |item| {
         checked.keys += u64::from(!matches!(item, Item::Loss(_)));
         losses.note(&item);
@@ -132,9 +153,6 @@ fn check(input: &mut dyn Read, name: &str, flags: ImportFlags) -> Result<Checked
         Ok(())
     };
     read(input, name, flags, &mut note).map_err(|failure| failure.and("nothing was written"))?;
-    if !flags.may_be_partial {
-        losses.refuse()?;
-    }
     if checked.keys == 0 {
         Err(Failure::input(format!("{name} has no keys: {}", json_lines::FORM)))
     } else {

@@ -23,6 +23,9 @@ use crate::exit::Failure;
 trait Entry: DeserializeOwned {
     const PROGRAM: &str;
 
+    /// Returns `false` if the entry lacks the field of the value.
+    fn has_value(&self) -> bool;
+
     /// Returns `None` if something is no base64.
     fn into_items(self) -> Option<Vec<Item>>;
 }
@@ -31,17 +34,20 @@ trait Entry: DeserializeOwned {
 struct OfEtcd {
     key: String,
     /// etcd omits an empty value, and a lease of 0.
-    #[serde(default)]
-    value: String,
+    value: Option<String>,
     lease: Option<Shallow>,
 }
 
 impl Entry for OfEtcd {
     const PROGRAM: &str = "etcdctl get -w json";
 
+    fn has_value(&self) -> bool {
+        self.value.is_some()
+    }
+
     fn into_items(self) -> Option<Vec<Item>> {
-        let (key, value) =
-            (BASE64_STANDARD.decode(self.key).ok()?, BASE64_STANDARD.decode(self.value).ok()?);
+        let key = BASE64_STANDARD.decode(self.key).ok()?;
+        let value = BASE64_STANDARD.decode(self.value.unwrap_or_default()).ok()?;
         Some(vec![match self.lease.filter(|Shallow(lease)| *lease != 0) {
             Some(_) => Item::Spared(key, "it has a lease"),
             None => Item::Pair(Pair { key, value, seconds: None }),
@@ -54,7 +60,7 @@ struct OfConsul {
     key: String,
     /// Required, since it shows that the value is base64, and not that of any list of pairs.
     flags: u64,
-    value: Option<String>,
+    value: String,
 }
 
 /// The flags by which Consul's library marks its locks and its semaphores.
@@ -63,6 +69,10 @@ const CONSUL_LOCKS: [u64; 2] = [0x2ddc_cbc0_58a5_0c18, 0xe0f6_9a2b_aa41_4de0];
 impl Entry for OfConsul {
     const PROGRAM: &str = "consul kv export";
 
+    fn has_value(&self) -> bool {
+        true
+    }
+
     fn into_items(self) -> Option<Vec<Item>> {
         let OfConsul { key, flags, value } = self;
         if CONSUL_LOCKS.contains(&flags) {
@@ -70,14 +80,15 @@ impl Entry for OfConsul {
         }
         let loss =
             (flags != 0).then(|| Item::Loss(format!("{key:.200} loses its flags ({flags})")));
-        let pair = Pair {
-            key: key.into(),
-            value: BASE64_STANDARD.decode(value.unwrap_or_default()).ok()?,
-            seconds: None,
-        };
+        let pair =
+            Pair { key: key.into(), value: BASE64_STANDARD.decode(value).ok()?, seconds: None };
         Some(loss.into_iter().chain([Item::Pair(pair)]).collect())
     }
 }
+
+/// The loss of a file that looks like a complete one in which all values are empty.
+const NO_VALUES: &str = "no key has a value, as after `etcdctl get --keys-only`, so the import \
+                         sets each to an empty value";
 
 /// Visits a list of entries, or an object that has the list as `kvs`.
 struct Entries<'s, E> {
@@ -86,11 +97,16 @@ struct Entries<'s, E> {
     failure: Option<Failure>,
     /// The bytes that were read since the last entry.
     length: &'s Cell<usize>,
+    /// An entry has had the field of the value.
+    has_values: bool,
+    /// An entry has had a key to write.
+    has_pairs: bool,
     entry: PhantomData<E>,
 }
 
 impl<E> Entries<'_, E> {
     fn pass<F: Error>(&mut self, item: Item) -> Result<(), F> {
+        self.has_pairs |= matches!(item, Item::Pair(_));
         self.failure = (self.sink)(item).err();
         if self.failure.is_some() { Err(F::custom("ended")) } else { Ok(()) }
     }
@@ -114,6 +130,7 @@ impl<'de, E: Entry> Visitor<'de> for &mut Entries<'_, E> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut entries: A) -> Result<(), A::Error> {
         while let Some(entry) = entries.next_element::<E>()? {
             self.length.set(0);
+            self.has_values |= entry.has_value();
             let items = entry
                 .into_items()
                 .ok_or_else(|| A::Error::custom("a key or value is no base64"))?;
@@ -148,18 +165,28 @@ pub(super) fn read_consul(input: impl Read, name: &str, sink: Sink<'_>) -> Resul
 fn read<E: Entry>(input: impl Read, name: &str, sink: Sink<'_>) -> Result<(), Failure> {
     let length = Cell::new(0);
     let mut json = serde_json::Deserializer::from_reader(bounded::json(input, &length));
-    let mut entries = Entries::<E> { sink, failure: None, length: &length, entry: PhantomData };
-    json.deserialize_any(&mut entries).and_then(|()| json.end()).map_err(|error| {
-        match entries.failure {
-            Some(failure) => failure,
-            None if error.is_io() => unreadable(name, &error.into()),
-            None => Failure::input(format!(
-                "{name}, line {}: {}; the file begins like one of `{}`",
-                error.line(),
-                describe(&error),
-                E::PROGRAM
-            )),
-        }
+    let mut entries = Entries::<E> {
+        sink,
+        failure: None,
+        length: &length,
+        has_values: false,
+        has_pairs: false,
+        entry: PhantomData,
+    };
+    let done = json.deserialize_any(&mut entries).and_then(|()| json.end());
+    // Also if the input has broken off: of some pipes, only the beginning can be checked.
+    if entries.has_pairs && !entries.has_values && entries.failure.is_none() {
+        (entries.sink)(Item::Loss(NO_VALUES.into()))?;
+    }
+    done.map_err(|error| match entries.failure {
+        Some(failure) => failure,
+        None if error.is_io() => unreadable(name, &error.into()),
+        None => Failure::input(format!(
+            "{name}, line {}: {}; the file begins like one of `{}`",
+            error.line(),
+            describe(&error),
+            E::PROGRAM
+        )),
     })
 }
 

@@ -1,6 +1,6 @@
 //! Collects what an import would lose, to refuse it before the first write.
 
-use diskeyval_host::command::text;
+use diskeyval_host::command::{ImportFlags, text};
 
 use super::Item;
 use crate::exit::Failure;
@@ -28,15 +28,15 @@ impl Losses {
         }
     }
 
-    pub(super) fn refuse(self) -> Result<(), Failure> {
-        if self.count == 0 {
+    pub(super) fn refuse_unless_accepted(self, flags: ImportFlags) -> Result<(), Failure> {
+        if self.count == 0 || flags.may_be_partial {
             return Ok(());
         }
         let more = (self.count > NAMED).then(|| format!("and {} more", self.count - NAMED));
         let all = Vec::from_iter(self.first.into_iter().chain(more)).join("; ");
         Err(Failure::not_accepted(format!(
-            "nothing was written, since the import would be incomplete: {all}. To import the \
-             rest, add --partial"
+            "nothing was written, since the import would be incomplete: {all}. To import it \
+             anyway, add --partial"
         )))
     }
 }

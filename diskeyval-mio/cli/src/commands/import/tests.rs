@@ -78,6 +78,9 @@ fn an_error_names_the_field_or_the_format_and_no_value() {
         (br#"{"key":"a","value":"hidden\\xampp"}"#, "--literal"),
         (br#""hidden""#, "invalid type"),
         (br#"[{"key":"a","value":"hidden"}]"#, "missing field `flags`"),
+        (br#"[{"key":"a","flags":0,"Value":"hidden"}]"#, "missing field `value`"),
+        (br#"[{"key":"a","flags":0,"value":null}]"#, "invalid type"),
+        (br#"{"key":"hidden"}"#, "`value` has to be a text"),
         (br#"{"kvs":[{"key":"hidden"}]}"#, "no base64"),
         (b"REDIS0011\xfe", "redis://"),
         (b"VALKEY080\xfe", "redis://"),
@@ -130,7 +133,7 @@ fn an_endless_pipe_is_refused_with_its_cause() {
         ("[]", "\n", long),
         ("", "\n", full),
         ("", "{\"key\":\"a\",\"value\":\"1\"}\n", full),
-        ("[", r#"{"key":"a","flags":0},"#, full),
+        ("[", r#"{"key":"a","flags":0,"value":""},"#, full),
     ] {
         let input = start.as_bytes().chain(Endless(repeated.bytes().cycle()));
         let mut pipe = Pipe::new(Box::new(input), || Temporary::with_limit(300 * MIB as u64));
@@ -181,6 +184,20 @@ fn a_pipe_is_read_again_whether_or_not_it_can_be_copied() {
         let keys = check(&mut pipe, "-", ImportFlags::default()).ok().map(|checked| checked.keys);
         assert_eq!((keys, pipe.lacks_file.is_none()), (is_checked.then_some(lines), is_checked));
         assert_eq!(pipe.rewound().and_then(io::read_to_string).expect("a copy"), text);
+    }
+}
+
+#[test]
+fn a_pipe_of_etcd_without_values_is_refused_whether_or_not_it_can_be_copied() {
+    for create in [Temporary::new, no_directory] {
+        for (value, is_refused) in [("", true), (r#","value":"MQ==""#, false)] {
+            let others = r#",{"key":"Yg=="}"#.repeat(MIB);
+            let text = format!(r#"{{"kvs":[{{"key":"YQ=="{value}}}{others}]}}"#);
+            let mut pipe = Pipe::new(Box::new(Cursor::new(text)), create);
+            let refusal = check_pipe(&mut pipe, "-", ImportFlags::default()).err();
+            let names_cause = refusal.map(|why| format!("{why:?}").contains("--keys-only"));
+            assert_eq!(names_cause, is_refused.then_some(true));
+        }
     }
 }
 

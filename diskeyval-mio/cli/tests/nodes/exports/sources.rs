@@ -95,9 +95,10 @@ fn files_of_etcd_and_consul_lose_only_locks_and_leased_keys_without_a_flag() {
     let store = Store::start();
     let file = store.dir.file("file");
     for (content, loss) in [
-        (r#"{"kvs":[{"key":"YQ=="}],"more":true}"#, Some("more keys")),
+        (r#"{"kvs":[{"key":"YQ==","value":"MQ=="}],"more":true}"#, Some("more keys")),
+        (r#"{"kvs":[{"key":"YQ=="}]}"#, Some("--keys-only")),
         (r#"[{"key":"a","flags":42,"value":""}]"#, Some("its flags")),
-        (r#"{"kvs":[{"key":"YQ=="},{"key":"Yg==","lease":7}],"more":false}"#, None),
+        (r#"{"kvs":[{"key":"YQ=="},{"key":"Yg==","value":"MQ==","lease":7}],"more":false}"#, None),
         (
             r#"[{"key":"a","flags":0,"value":""},{"key":"b","flags":3304740253564472344,"value":""}]"#,
             None,
@@ -115,5 +116,19 @@ fn files_of_etcd_and_consul_lose_only_locks_and_leased_keys_without_a_flag() {
         }
         assert_eq!(store.content().len(), 1);
         store.clear();
+    }
+}
+
+#[test]
+fn a_file_of_etcd_empties_a_value_only_if_it_has_other_values() {
+    let store = Store::start();
+    let file = store.dir.file("file");
+    for (value, code, afterwards) in [("", 4, "old"), (r#","value":"MQ==""#, 0, "")] {
+        store.node.set("a", "old").expect("a write");
+        let content = format!(r#"{{"kvs":[{{"key":"YQ=="}},{{"key":"Yg=="{value}}}]}}"#);
+        fs::write(&file, content).expect("a file");
+        let done = run(&["ctl", "--control", &store.dir.file("control"), "import", &file]);
+        assert_eq!(done.status.code(), Some(code), "{done:?}");
+        assert_eq!(store.node.get("a").expect("a read").expect("a value"), afterwards);
     }
 }
