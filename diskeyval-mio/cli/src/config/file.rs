@@ -7,12 +7,28 @@ use diskeyval_host::options::REMOVED;
 use diskeyval_host::{describe_lookalike, read_text};
 use diskeyval_mio::{Config, Discovery};
 use jsonc_parser::common::Ranged;
-use jsonc_parser::{CollectOptions, ParseOptions, ast};
+use jsonc_parser::errors::{ParseError, ParseErrorKind};
+use jsonc_parser::{CollectOptions, ParseOptions, ParseStringErrorKind, ast};
 use serde_json::{Map, Value};
 use serde_path_to_error::Segment;
 
 use crate::exit::Failure;
 use crate::paths;
+
+/// JSON with comments and trailing commas. The parser's default is JSON5, which drops the
+/// backslashes of a path in silence. Each field is named, so that a new one needs a decision.
+const SYNTAX: ParseOptions = ParseOptions {
+    allow_comments: true,
+    allow_trailing_commas: true,
+    allow_bare_decimal_point_numbers: false,
+    allow_extended_string_escapes: false,
+    allow_hexadecimal_numbers: false,
+    allow_loose_object_property_names: false,
+    allow_missing_commas: false,
+    allow_non_finite_numbers: false,
+    allow_single_quoted_strings: false,
+    allow_unary_plus_numbers: false,
+};
 
 pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure> {
     let bad = |why: &dyn std::fmt::Display| Failure::input(format!("{}: {why}", path.display()));
@@ -22,18 +38,9 @@ pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure
     if text.trim().is_empty() {
         return Err(bad(&"the file is empty: write a JSON object with options into it"));
     }
-    let parsed = jsonc_parser::parse_to_serde_value(&text, &ParseOptions::default());
-    let mut options: Map<String, Value> = parsed.map_err(|error| {
-        let strange = text
-            .get(error.range().start..)
-            .and_then(|rest| describe_lookalike(rest.chars().next()?));
-        bad(&match strange {
-            Some(what) => format!("{error}: there is {what}"),
-            None => format!("{error}"),
-        })
-    })?;
-    let tree =
-        jsonc_parser::parse_to_ast(&text, &CollectOptions::default(), &ParseOptions::default());
+    let mut options: Map<String, Value> = jsonc_parser::parse_to_serde_value(&text, &SYNTAX)
+        .map_err(|error| bad(&describe(&error, &text)))?;
+    let tree = jsonc_parser::parse_to_ast(&text, &CollectOptions::default(), &SYNTAX);
     if let Some((name, [first, second])) = tree.ok().and_then(|tree| repeated(&tree.value?, &text))
     {
         return Err(bad(&format!(
@@ -71,6 +78,31 @@ pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure
     }
     paths::expand_all(&mut config).map_err(|error| bad(&error))?;
     Ok(config)
+}
+
+/// Adds the cause to an error of the parser, where that is hard to see.
+fn describe(error: &ParseError, text: &str) -> String {
+    use ParseStringErrorKind::{
+        ExpectedFourHexDigits, ExpectedTwoHexDigits, InvalidEscape,
+        InvalidEscapeInDoubleQuoteString,
+    };
+    let first = text.get(error.range().start..).and_then(|rest| rest.chars().next());
+    match error.kind() {
+        ParseErrorKind::String(
+            InvalidEscape
+            | InvalidEscapeInDoubleQuoteString
+            | ExpectedFourHexDigits
+            | ExpectedTwoHexDigits,
+        ) => format!(
+            "{error}: write each backslash twice, or `/` in a path. Version 0.2.0 dropped such \
+             backslashes, so if a node has run with this file, its data may be under the name \
+             without them: then give that name"
+        ),
+        _ if let Some(what) = first.and_then(describe_lookalike) => {
+            format!("{error}: there is {what}")
+        }
+        _ => error.to_string(),
+    }
 }
 
 /// Returns the first option that is given with two different values, and the numbers of their
@@ -170,16 +202,46 @@ mod tests {
 
     use super::*;
 
+    fn config(text: &str) -> Result<Config, String> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, text).expect("a file");
+        from_file(file.path(), None).map_err(|failure| format!("{failure:?}"))
+    }
+
+    #[test]
+    fn a_backslash_never_vanishes() {
+        let dir = |written: &str| {
+            let text = format!(r#"{{"alone": true, "persistence": {{"dir": "{written}"}}}}"#);
+            config(&text).map(|config| config.persistence.expect("a directory").dir)
+        };
+        assert_eq!(dir(r"store\\kv\/\u00e4").as_deref(), Ok("store\\kv/\u{e4}"));
+        for written in [r"hidden\kv", r"hidden\var", r"hidden\x64", r"hidden\users", "hidden\\\n"] {
+            let error = dir(written).expect_err(written);
+            assert!(error.contains("twice") && error.contains("name without them"), "{error}");
+            assert!(!error.contains("hidden"), "{error}");
+        }
+    }
+
+    #[test]
+    fn only_comments_and_trailing_commas_extend_json() {
+        let with = |option: &str| config(&format!(r#"{{"nodeId": "a", {option}}}"#));
+        assert_eq!(with("/* a */ \"port\": 80, // b\n").map(|read| read.port), Ok(80));
+        for option in [
+            "port: 80",
+            "'port': 80",
+            r#""host": 'h'"#,
+            r#""port": 0x50"#,
+            r#""port": +80"#,
+            r#""port": 80."#,
+            r#""host": NaN"#,
+            r#""port": 80 "host": "h""#,
+        ] {
+            assert!(with(option).is_err_and(|error| error.contains("line 1")), "{option}");
+        }
+    }
+
     #[test]
     fn options_are_read_as_people_write_them() {
-        let config = |text: &str| {
-            let path =
-                std::env::temp_dir().join(format!("diskeyval-config-{}.json", std::process::id()));
-            std::fs::write(&path, text).expect("a file");
-            let config = from_file(&path, None).map_err(|failure| format!("{failure:?}"));
-            std::fs::remove_file(&path).expect("it is ours");
-            config
-        };
         let text = "// the first node\n{\"nodeId\": 1, \"port\": \"8051\", \"electionTimeoutMs\": \
                     500.0,\n\"peers\": [{\"nodeId\": \"2\", \"host\": \"h\", \"port\": \
                     \"8052.0\"},], /* more */}";
