@@ -52,6 +52,7 @@ pub fn main() -> ExitCode {
 /// Reads the arguments of this process, passes them to `run`, and returns the exit code.
 #[doc(hidden)]
 pub fn main_with<A: clap::Parser>(run: fn(A) -> Result<(), Failure>) -> ExitCode {
+    allocator::configure();
     #[cfg(unix)]
     if let Err(failure) = locked::launch_if_asked() {
         return failure.report();

@@ -1,6 +1,7 @@
 //! How much memory this process may use, and how much it uses.
 
 mod gauge;
+mod ulimit;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,6 +11,8 @@ use diskeyval_proto::internal::MIN_MEMORY;
 
 pub(crate) use gauge::MemoryGauge;
 pub use gauge::dedicate_process;
+use ulimit::Ulimit;
+pub(crate) use ulimit::fit_to_ulimit;
 
 fn read(path: &Path) -> Option<String> {
     fs::read_to_string(path).ok()
@@ -22,27 +25,13 @@ pub(crate) fn with_memory(limits: &Limits) -> Limits {
     limits
 }
 
-/// Returns the least of the limits of cgroups, the resource limits and the memory of the machine,
-/// as far as they are known.
+/// Returns the least of the limits of cgroups, what `ulimit` leaves, and the memory of the
+/// machine, as far as they are known.
 fn process_limit() -> Option<usize> {
     // The crate `sysinfo` misses limits of cgroups.
-    let least =
-        cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
+    let of_system = cgroup_limit(read).into_iter().chain(machine_memory(read));
+    let least = of_system.chain(Ulimit::all(read).iter().map(Ulimit::usable)).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
-}
-
-#[cfg(all(unix, not(target_os = "openbsd")))]
-fn resource_limit() -> Option<u64> {
-    use rustix::process::{Resource, getrlimit};
-    [Resource::Data, Resource::As]
-        .into_iter()
-        .filter_map(|resource| getrlimit(resource).current)
-        .min()
-}
-
-#[cfg(not(all(unix, not(target_os = "openbsd"))))]
-fn resource_limit() -> Option<u64> {
-    None
 }
 
 fn machine_memory(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {

@@ -10,7 +10,7 @@ use diskeyval_proto::{ClientConfig, ClientSettings, Config, Secret, Seed, Settin
 
 use crate::crypto::seed;
 use crate::disk::directory::Directory;
-use crate::driver::memory::with_memory;
+use crate::driver::memory::{fit_to_ulimit, with_memory};
 use crate::error::StartError;
 use crate::log::{self, info, warn};
 use crate::net::discovery::{choose_id, without_loopback};
@@ -149,6 +149,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     if let Some(discovery) = &mut config.discovery {
         discovery.host_name = discovery.host_name.take().or_else(host_name);
     }
+    fit_to_ulimit(&mut config.limits)?;
     let given_limits = config.limits.clone();
     config.limits = with_memory(&given_limits);
     let mut settings = config.validate()?;

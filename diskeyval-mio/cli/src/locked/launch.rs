@@ -18,6 +18,7 @@ use rustix::process::{
 };
 
 use super::processes::parent_passes_on_ignored_sigpipe;
+use crate::allocator;
 use crate::exit::Failure;
 
 /// The first argument of a launcher. The id of its parent, the disposition of SIGPIPE and the
@@ -48,6 +49,7 @@ impl Launcher {
             // leaves two signals ignored.
             command.gid(getgid().as_raw());
         }
+        allocator::restore_huge_pages()?;
         command.envs([variable]).spawn().map(|child| Launcher(Pid::from_child(&child)))
     }
 
@@ -77,7 +79,8 @@ pub(crate) fn launch_if_asked() -> Result<(), Failure> {
     if first != LAUNCH {
         return Ok(());
     }
-    let Err(error) = wait_for_parent(parent).and_then(|()| match sigpipe == IGNORED {
+    let prepared = allocator::restore_huge_pages().and_then(|()| wait_for_parent(parent));
+    let Err(error) = prepared.and_then(|()| match sigpipe == IGNORED {
         true => execute_ignoring_sigpipe(program, args),
         false => Err(Command::new(program).args(args).exec()),
     });

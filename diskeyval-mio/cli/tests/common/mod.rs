@@ -82,9 +82,6 @@ pub(crate) fn with_memory_cap(mebibytes: u64) -> Command {
         &format!(r#"ulimit -c 0 && {cap}exec "$0" "$@""#),
         env!("CARGO_BIN_EXE_diskeyval"),
     ]);
-    // The cap counts pages that are writable, also if they are never touched. By default, the
-    // allocator maps several times what it uses.
-    command.env("MIMALLOC_ARENA_EAGER_COMMIT", "0");
     command
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use diskeyval_proto::{Instant, MemoryUsage};
 
-use super::{field, limit_in, machine_memory, read, resource_limit, tightest_cgroup};
+use super::{Ulimit, field, limit_in, machine_memory, read, tightest_cgroup};
 
 /// The time between two measurements. They cause no turn of their own.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -29,8 +29,9 @@ pub(crate) struct MemoryGauge {
     /// The measurements until the cgroups are searched again.
     until_search: u8,
     machine_bytes: u64,
-    /// The least of the memory of the machine and the resource limits.
+    /// The least of the memory of the machine and what `ulimit` leaves.
     fixed_limit: u64,
+    ulimits: Vec<Ulimit>,
     /// The configured `memoryBytes`, if the process runs nothing but the node.
     own_limit: Option<u64>,
     /// The file with the tightest limit of a cgroup. A platform may set or change limits while the
@@ -48,8 +49,10 @@ impl MemoryGauge {
     pub(crate) fn new(memory_bytes: usize, is_configured: bool) -> Option<MemoryGauge> {
         let machine_bytes = machine_memory(read)?;
         let is_own_limit = is_configured && IS_DEDICATED.load(Ordering::Relaxed);
+        let ulimits = Ulimit::all(read);
         Some(MemoryGauge {
-            fixed_limit: resource_limit().map_or(machine_bytes, |limit| limit.min(machine_bytes)),
+            fixed_limit: ulimits.iter().map(Ulimit::usable).fold(machine_bytes, u64::min),
+            ulimits,
             own_limit: is_own_limit.then_some(memory_bytes as u64),
             ..MemoryGauge::of_machine(machine_bytes)
         })
@@ -61,6 +64,7 @@ impl MemoryGauge {
             until_search: 0,
             machine_bytes,
             fixed_limit: machine_bytes,
+            ulimits: Vec::new(),
             own_limit: None,
             cgroup: None,
             found_limit: None,
@@ -95,7 +99,10 @@ impl MemoryGauge {
         let mut usage = MemoryUsage::default();
         usage.resident_bytes = size(resident);
         usage.cgroup_bytes = cgroup.map(|(used, _)| size(used));
-        usage.available_bytes = size(max_resident.saturating_sub(resident).min(in_cgroup));
+        // The program around a node may map more than the reserve of a `ulimit`.
+        let unmapped = self.ulimits.iter().filter_map(|ulimit| ulimit.unmapped(&status));
+        let unused = max_resident.saturating_sub(resident).min(in_cgroup);
+        usage.available_bytes = size(unmapped.fold(unused, u64::min));
         Some((new_limit.map(size), usage))
     }
 

@@ -221,7 +221,15 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     fs::write(&script, "printf '%s|' \"$@\"; umask; ulimit -Sn\n").expect("a file");
     fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("a file");
     let word = OsStr::new;
-    let commands: [&[&OsStr]; 4] = [
+    let commands: [&[&OsStr]; 5] = [
+        &[
+            word("sh"),
+            word("-c"),
+            word(
+                "cd /proc/self; cat limits oom_score_adj personality timerslack_ns; nice; \
+                 grep -E '^(THP_enabled|NoNewPrivs|Cpus_allowed):' status",
+            ),
+        ],
         // Signals 1 to 32. With the first thread, glibc takes signal 33 for itself.
         &[
             word("sed"),
@@ -243,8 +251,8 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     ];
     for caller in [
         "\"$@\"; exit",
-        "trap '' HUP INT QUIT TERM USR1 TSTP PIPE; umask 027; ulimit -Sn 200; \"$@\" 7</dev/null; \
-         exit",
+        "trap '' HUP INT QUIT TERM USR1 TSTP PIPE; umask 027; ulimit -Sn 200; \
+         ulimit -Sd 1000000; \"$@\" 7</dev/null; exit",
         "env --block-signal=TERM,USR2,CHLD --ignore-signal=CHLD,CONT \"$@\"; exit",
     ] {
         for command in commands {
