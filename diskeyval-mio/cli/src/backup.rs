@@ -18,6 +18,7 @@ use crate::exit::Failure;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
 use crate::terminal::for_shell;
+use crate::{commands, redirect};
 
 /// A backup that is being read.
 struct Input {
@@ -68,6 +69,9 @@ fn read<T>(
 pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
     match command {
         BackupCommand::Export { file, prefix, to } => {
+            if commands::is_stdout(to) {
+                redirect::before_data();
+            }
             export::run(file, prefix.as_encoded_bytes(), to)
         }
         BackupCommand::Verify { file } => {

@@ -14,6 +14,7 @@ use crate::commands::{self, InProcess, Source};
 use crate::config::{explain, secret, text_of};
 use crate::exit::Failure;
 use crate::prompt::{self, Owner};
+use crate::redirect;
 
 pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     #[cfg(unix)]
@@ -133,6 +134,7 @@ fn read_name(cert: &Path) -> Result<String, Failure> {
 
 /// Prints each update until this process ends.
 fn watch(client: &Client, range: KeyRange) -> Result<(), Failure> {
+    redirect::before_data();
     for event in client.watch(range).map_err(Failure::failed)? {
         let line = match event {
             WatchEvent::Update(update) => update_line(&update),

@@ -20,7 +20,7 @@ use diskeyval_host::command::{
 use diskeyval_proto::internal::{Action, BatchExt, OpExt};
 
 use crate::exit::{Answered, Failure};
-use crate::{lines, log, terminal};
+use crate::{lines, log, redirect, terminal};
 pub(crate) use answer::Answer;
 pub(crate) use files::{is_stdout, save_stream, unreadable};
 pub(crate) use in_process::InProcess;
@@ -145,6 +145,7 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
     if let Some(Command::Lock { .. }) = &call.for_node {
         return Err(reject(LOCK_NEEDS_COMMAND.to_owned().into()));
     }
+    redirect::before_answer(call);
     if let Some(command) = &call.for_caller {
         return files::run(target, command, source);
     }

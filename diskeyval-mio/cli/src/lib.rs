@@ -27,6 +27,7 @@ mod paths;
 mod progress;
 mod prompt;
 mod recover;
+mod redirect;
 mod replay;
 mod secret;
 mod session;

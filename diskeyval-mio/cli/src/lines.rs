@@ -2,12 +2,13 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 
+use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{Call, Reply, read_command, respond};
 use diskeyval_mio::Node;
 use tracing::warn;
 
 use crate::session::Session;
-use crate::terminal;
+use crate::{redirect, terminal};
 
 /// Answers line by line until `quit` or the end of the input. Returns `true` for `quit`.
 pub(crate) fn serve(
@@ -18,10 +19,18 @@ pub(crate) fn serve(
     session: &Session,
 ) -> io::Result<bool> {
     let mut number = 0_u64;
+    // Only then is a line worth parsing twice.
+    let is_exposed = redirect::is_exposed();
     loop {
         let line = read_command(input, longest, &is_last_line_whole)?;
         number += 1;
         let _busy = session.busy();
+        if is_exposed
+            && let Line::Whole(line) = &line
+            && let Ok(Some(call)) = Call::parse(line)
+        {
+            redirect::before_answer(&call);
+        }
         match respond(node, &line, longest, &|| true) {
             Ok(response) => match response.write_to(&mut *output) {
                 // The line ends with the reason, and stdout cannot be opened again as a socket can.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use diskeyval_host::{io_error_text, new_secret, readable_secret_warning};
 
 use crate::exit::Failure;
-use crate::log;
+use crate::{log, redirect};
 
 /// Make a secret for a cluster
 #[derive(Debug, clap::Args)]
@@ -30,9 +30,7 @@ impl SecretArgs {
 pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
     let secret = new_secret().map_err(Failure::failed)?;
     let Some(path) = args.file() else {
-        // The shell may have opened a file.
-        #[cfg(unix)]
-        make_stdout_private()?;
+        redirect::before_secret()?;
         let written = line_for("/dev/stdout".as_ref(), "FILE", &secret)
             .and_then(|line| io::stdout().write_all(line.as_bytes()));
         return written.map_err(|error| {
@@ -52,30 +50,6 @@ pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
              --append"
         )),
         _ => Failure::failed(format!("cannot write {name}: {}", io_error_text(&error))),
-    })
-}
-
-/// Lets only its owner read a file that is stdout, before the secret is in it.
-///
-/// A file with secrets to which `>>` adds one keeps its mode, as with `--append`: a running node
-/// may read it through its group.
-#[cfg(unix)]
-fn make_stdout_private() -> Result<(), Failure> {
-    use rustix::fs::{FileType, Mode, OFlags, fchmod, fcntl_getfl, fstat};
-
-    let Ok(file) = fstat(io::stdout()) else { return Ok(()) };
-    let is_rotation = file.st_size > 0
-        && fcntl_getfl(io::stdout()).is_ok_and(|flags| flags.contains(OFlags::APPEND));
-    let is_shared = Mode::from_raw_mode(file.st_mode).intersects(Mode::RWXG | Mode::RWXO);
-    if FileType::from_raw_mode(file.st_mode) != FileType::RegularFile || is_rotation || !is_shared {
-        return Ok(());
-    }
-    fchmod(io::stdout(), Mode::RUSR | Mode::WUSR).map_err(|error| {
-        Failure::failed(format!(
-            "stdout is a file that other users can open, and its mode cannot be changed: {}; run \
-             `diskeyval secret FILE`",
-            io_error_text(&error.into())
-        ))
     })
 }
 

@@ -16,6 +16,8 @@ pub struct Row {
     pub(super) notes: &'static str,
     /// In a line, quotation marks are a part of a key, unless the line begins with `quoted`.
     pub(super) has_bare_keys: bool,
+    /// The answer can have keys or values of the store.
+    pub shows_data: bool,
     pub(super) group: Group,
     pub(super) access: Access,
     pub(super) action: Action,
@@ -104,6 +106,10 @@ impl Row {
 
     pub(super) const fn with_bare_keys(self) -> Row {
         Row { has_bare_keys: true, ..self }
+    }
+
+    pub(super) const fn with_data(self) -> Row {
+        Row { shows_data: true, ..self }
     }
 
     /// Returns the first word. Several rows can share it.

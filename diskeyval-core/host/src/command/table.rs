@@ -18,7 +18,17 @@ const fn row(
     answers: &'static str,
     action: Action,
 ) -> Row {
-    Row { form, does, answers, notes: "", has_bare_keys: false, group, access, action }
+    Row {
+        form,
+        does,
+        answers,
+        notes: "",
+        has_bare_keys: false,
+        shows_data: false,
+        group,
+        access,
+        action,
+    }
 }
 
 const HEX: &str = "--hex prints each value as `valueHex`, which is quicker for binary values";
@@ -31,11 +41,11 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(|given| Ok(Command::Set { key: given.bytes(0), value: given.bytes(1) })))
         .notes("`setfile K FILE` takes the value from a file, and `setex` gives a TTL").with_bare_keys(),
     row("get K", Keys, AnyReads, "reads K, linearizable", "value V | absent",
-        Action::Command(|given| Ok(Command::Get { key: given.bytes(0) }))).with_bare_keys(),
+        Action::Command(|given| Ok(Command::Get { key: given.bytes(0) }))).with_bare_keys().with_data(),
     row("get --raw K", Keys, AnyReads, "prints only the bytes of the value", "only the bytes of its value",
-        Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })),
+        Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })).with_data(),
     row("getlocal K", Keys, AnyReads, "reads K as this node knows it, which may be stale", "value V | absent",
-        Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys(),
+        Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys().with_data(),
     // `set K < FILE` would not do: `set K $EMPTY` in a script would then store whatever is on
     // standard input.
     row("setfile K FILE", Keys, AnyWrites, "gives K the content of FILE (-: stdin)", "ok REVISION",
@@ -46,12 +56,12 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(kinds::cas))
         .notes("like `set`, it removes the TTL of K").with_bare_keys(),
     row("add K BY", Keys, AnyWrites, "adds BY to the number in K", "ok REVISION VALUE",
-        Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys(),
+        Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys().with_data(),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
         Action::Command(|given| Ok(Command::Batch(batch::parse(&given.bytes(0))?))))
         .notes("further operations are {\"check\":\"K\",\"revision\":N}, {\"add\":\"K\",\"by\":N}, \
             {\"check_count\":\"PREFIX\",\"min\":N,\"max\":N} and {\"append\":\"PREFIX\",\"value\":\"V\"}; `hex` takes a value as \
-            hexadecimal digits, and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that form"),
+            hexadecimal digits, and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that form").with_data(),
     row("setex SECONDS K V", Keys, AnyWrites, "gives K the value V, and deletes K after that time", "ok REVISION",
         Action::Command(|given| Ok(Command::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))).with_bare_keys(),
     row("expire K SECONDS|never", Keys, AnyWrites, "changes when K expires", "ok REVISION found | ok REVISION absent",
@@ -60,31 +70,31 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(|given| Ok(Command::Ttl { key: given.bytes(0) }))).with_bare_keys(),
     row("history K [LIMIT]", Keys, OperatorReads, "earlier values of K, the latest first", "JSON",
         Action::Run(history::of_key))
-        .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches"),
+        .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches").with_data(),
     row("lock K SECONDS", Locks, AnyWrites, "with COMMAND... after it: runs that while it holds the lock K", "as COMMAND",
         Action::Command(|given| Ok(Command::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
         .notes("`diskeyval ctl lock K SECONDS COMMAND...` waits that long for the lock, and releases it when COMMAND ends; so does \
             `diskeyval client`").with_bare_keys(),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
-        Action::Command(|_| Ok(Command::Locks))),
+        Action::Command(|_| Ok(Command::Locks))).with_data(),
     row("unlock --force K [TOKEN]", Locks, AnyWrites, "takes the lock K from its holder", "ok TOKEN HOLDER",
         Action::Command(|given| Ok(Command::ForceUnlock { name: given.bytes(0), token: given.number(1) })))
         .notes("that is for a holder that hangs; a script uses `diskeyval ctl lock K SECONDS COMMAND...`, which releases the lock when \
             COMMAND ends"),
     row("keys PREFIX", Prefixes, AnyReads, "all keys with this prefix (\"\": all)", "one key a line",
-        Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })),
+        Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })).with_data(),
     row("scan PREFIX [LIMIT] [--hex]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
         Action::Command(|given| Ok(Command::Scan { range: given.prefix(), limit: given.number(1), is_hex: given.has("--hex") })))
-        .notes(HEX).with_bare_keys(),
+        .notes(HEX).with_bare_keys().with_data(),
     row("range FROM TO [LIMIT] [--hex]", Prefixes, AnyReads, "keys from FROM on and before TO", "JSON",
-        Action::Command(kinds::range)).notes(HEX).with_bare_keys(),
+        Action::Command(kinds::range)).notes(HEX).with_bare_keys().with_data(),
     row("count PREFIX", Prefixes, AnyReads, "number of keys with this prefix", "count N",
         Action::Command(|given| Ok(Command::Count { range: given.prefix() }))).with_bare_keys(),
     row("changes PREFIX POSITION [SECONDS]", Prefixes, AnyReads, "updates since POSITION (now), or waits for one", "JSON",
         Action::Command(kinds::changes))
-        .notes("`now` is the present position").with_bare_keys(),
+        .notes("`now` is the present position").with_bare_keys().with_data(),
     row("watch PREFIX", Prefixes, AnyReads, "shows each update; at a prompt, until Enter", "",
-        Action::Command(|given| Ok(Command::Watch { range: given.prefix() }))).with_bare_keys(),
+        Action::Command(|given| Ok(Command::Watch { range: given.prefix() }))).with_bare_keys().with_data(),
     row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
         .notes("the keys of locks stay; --dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
@@ -93,7 +103,7 @@ pub(super) static TABLE: &[Row] = &[
         .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with `--overwrite` all its writes, and leaves \
             alone every key that has changed since, has expired or had a lease. It is refused if the node has forgotten which keys were \
             deleted again, unless `--force` is given.; --dry-run shows what would be done; without UNTIL, it is refused if \
-            several deletions can be meant"),
+            several deletions can be meant").with_data(),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
         Action::Command(|given| Ok(Command::Backup { file: given.file(0) }))),
     row("export PREFIX [FILE] [--local]", Moving, OperatorReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
@@ -113,7 +123,7 @@ pub(super) static TABLE: &[Row] = &[
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
         Action::Command(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",
-        Action::Command(|_| Ok(Command::State))),
+        Action::Command(|_| Ok(Command::State))).with_data(),
     row("peers", Members, OperatorReads, "the other nodes that it was started with", "JSON",
         Action::Command(|_| Ok(Command::Peers))),
     row("members", Node, AnyReads, "the members as this node knows them", "JSON",
@@ -123,13 +133,13 @@ pub(super) static TABLE: &[Row] = &[
     row("status", Node, AnyReads, "the verdict, the members, and all else that the node knows", "JSON",
         Action::Command(|_| Ok(Command::Status))),
     row("usage [PREFIX]", Node, OperatorReads, "keys and bytes for each next segment after the prefix", "JSON",
-        Action::Run(usage::usage)),
+        Action::Run(usage::usage)).with_data(),
     row("clients", Node, OperatorReads, "reads, writes and cost of each caller of this node", "JSON",
-        Action::Run(reports::clients)),
+        Action::Run(reports::clients)).with_data(),
     row("largest", Node, OperatorReads, "the keys that take the most bytes", "JSON",
-        Action::Command(|_| Ok(Command::Largest))),
+        Action::Command(|_| Ok(Command::Largest))).with_data(),
     row("slow", Node, OperatorReads, "the slowest requests and fsyncs of ten minutes", "JSON",
-        Action::Command(|_| Ok(Command::Slow))),
+        Action::Command(|_| Ok(Command::Slow))).with_data(),
     row("metrics", Node, OperatorReads, "the counters of this node", "JSON",
         Action::Command(|_| Ok(Command::Metrics))),
     row("record FILE", Node, OperatorReads, "writes the flight recording to a new file", "ok BYTES",

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Target, outcome, print};
 use crate::exit::Failure;
+use crate::redirect;
 
 /// The answer to `changes`.
 #[derive(Deserialize)]
@@ -32,6 +33,7 @@ pub(crate) struct Watch {
 impl Watch {
     /// Prepares a `watch`. It begins with the first request.
     pub(crate) fn of(call: &Call) -> Watch {
+        redirect::before_data();
         Watch { prefix: call.given.bytes(0), position: "now".into() }
     }
 

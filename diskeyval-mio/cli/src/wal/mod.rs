@@ -10,6 +10,7 @@ use diskeyval_proto::internal::{Examination, ReadFiles, Remark, examine};
 
 use crate::args::{WalArgs, WalCommand};
 use crate::exit::Failure;
+use crate::redirect;
 use folder::Folder;
 
 /// Takes the place of a fault that a second reading has not confirmed.
@@ -42,6 +43,9 @@ pub(crate) fn run(command: &WalCommand) -> Result<(), Failure> {
     let (WalCommand::Dump(WalArgs { dir }) | WalCommand::Verify(WalArgs { dir })) = command;
     let reading = read_until_certain(|| read(dir)).map_err(Failure::input)?;
     let in_full = matches!(command, WalCommand::Dump(_));
+    if in_full {
+        redirect::before_data();
+    }
     match print(&reading, in_full, &mut BufWriter::new(io::stdout().lock())) {
         Err(Unfinished::Read(fault)) => return Err(Failure::input(unreadable(dir, &fault))),
         Err(Unfinished::Write(error)) if error.kind() != io::ErrorKind::BrokenPipe => {

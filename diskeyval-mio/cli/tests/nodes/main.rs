@@ -39,6 +39,7 @@ mod paused_readers;
 mod problems;
 mod ranges;
 mod readme;
+mod redirects;
 mod redis;
 mod refusals;
 mod released;
