@@ -37,7 +37,7 @@ pub use crate::disk::deleted::SafetyCopies;
 pub use answer::answer;
 pub(super) use answer::wait_for_start;
 pub use arguments::{Arguments, Mistake};
-pub use call::Call;
+pub use call::{Call, QUIT_STOPS_NO_NODE};
 pub use deletion::{locate_beginning, locate_copy, prefix_of_locks};
 pub use for_callers::{CallerCommand, ImportFlags};
 pub(crate) use health::Verdict;
@@ -47,9 +47,7 @@ pub use help::{all_commands, describe_command, list_commands, list_in_one_line};
 pub use init::answer_init;
 pub use kinds::Command;
 pub use line::read_command;
-pub use locks::{
-    COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply,
-};
+pub use locks::{COMMAND_GRACE, COMMAND_LOCK_TTL, lock_busy_reply, lock_lost_reply};
 pub(super) use operate::caller_has_left;
 pub use operate::{Awaited, Operate, error_reply, not_for_clients};
 pub use ranges::update_line;

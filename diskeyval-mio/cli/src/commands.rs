@@ -14,7 +14,7 @@ use std::io::{self, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
-    Call, CallerCommand, Command, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command,
+    Call, CallerCommand, Command, Mistake, Piece, QUIT_STOPS_NO_NODE, describe_command,
     error_reply, list_commands, list_in_one_line, not_for_clients, read_command,
 };
 use diskeyval_proto::internal::{Action, BatchExt, OpExt};
@@ -58,8 +58,7 @@ pub(crate) trait Target {
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);
 
-    /// Returns how many locks and leased keys the last export has left out. A node of the release
-    /// before does not tell.
+    /// Returns how many locks and leased keys the last export has left out, if the node answers.
     fn count_spared(&mut self) -> Option<u64>;
 
     /// Returns the options by which `ctl` reaches this node, each with a space after it.
@@ -135,15 +134,7 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
     // Sessions end before this. As an argument, it would end `ctl` and let a script believe that
     // the node has stopped.
     if call.given.row.name() == "quit" {
-        return Err(reject(
-            "`quit` only ends a prompt or a file of commands: `ctl shutdown` stops the node"
-                .to_owned()
-                .into(),
-        ));
-    }
-    // A node of the release before would take the lock, and nothing could release it.
-    if let Some(Command::Lock { .. }) = &call.for_node {
-        return Err(reject(LOCK_NEEDS_COMMAND.to_owned().into()));
+        return Err(reject(QUIT_STOPS_NO_NODE.to_owned().into()));
     }
     redirect::before_answer(call);
     if let Some(command) = &call.for_caller {

@@ -73,7 +73,7 @@ pub(crate) fn run(args: &DevArgs) -> Result<(), Failure> {
         print(welcome(&nodes, &dir, args.data.is_some()).as_bytes());
         let (watched, session) = (nodes.clone(), session.clone());
         let watch = move || {
-            // Events end with their node, which `quit` can stop.
+            // Events end with their node, which `shutdown` can stop.
             watched.iter().flat_map(Node::events_without_changes).flatten().for_each(drop);
             session.end(Ending::Node);
         };

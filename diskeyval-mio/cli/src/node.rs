@@ -87,7 +87,7 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         Ending::Node => Err(match (failure, fault) {
             (Some(failure), _) => failure,
             (None, Some(fault)) => Failure::halted(&fault),
-            // `quit` came from the control socket.
+            // `shutdown` came from the control socket.
             (None, None) if was_asked => return Ok(()),
             (None, None) => {
                 Failure::failed("the node has stopped by itself: its log says why (`--log error`)")

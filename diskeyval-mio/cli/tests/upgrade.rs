@@ -17,6 +17,7 @@ use diskeyval_checker::history::History;
 use diskeyval_checker::history::{Action, Operation, Outcome, Record};
 use diskeyval_checker::report::check;
 use diskeyval_mio::{Client, ClientConfig, Error, KeyRange, Op, Read, Scan};
+use serde_json::json;
 
 const KEYS: u64 = 4;
 /// Operations of each client before its node is upgraded, and again afterwards.
@@ -266,23 +267,31 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
 }
 
 #[test]
-fn a_new_ctl_compares_binary_values_at_an_old_node() {
-    let cluster = Cluster::new();
-    let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
-    old[0].set("k1", "bad");
-    let file = cluster.dir.file("export");
-    std::fs::write(&file, "{\"key\":\"k1\",\"valueHex\":\"ff00\"}\n").expect("a file");
-    for written in [" 1\n", " 0\n"] {
-        let done = cluster
-            .ctl(NEW, 0)
-            .args(["import", "--between", "0", "1000", &file])
-            .output()
-            .expect("it runs");
-        assert!(text(&done.stdout).ends_with(written) && done.stderr.is_empty(), "{done:?}");
+fn the_ctl_of_each_release_works_with_a_node_of_the_other() {
+    let old = Cluster::new().old;
+    for (of_nodes, of_ctl) in [(&old[..], NEW), (NEW, &old)] {
+        let cluster = Cluster::new();
+        let mut nodes = [0, 1, 2].map(|which| cluster.start(Path::new(of_nodes), which));
+        let ask = |args: &[&str]| {
+            let done = cluster.ctl(of_ctl, 0).args(args).output().expect("it runs");
+            assert!(done.status.success(), "{of_ctl} {args:?}: {done:?}");
+            text(&done.stdout)
+        };
+        nodes[0].set("k1", "bad");
+        let file = cluster.dir.file("export");
+        std::fs::write(&file, "{\"key\":\"k1\",\"valueHex\":\"ff00\"}\n").expect("a file");
+        for written in [" 1\n", " 0\n"] {
+            assert!(ask(&["import", "--between", "0", "1000", &file]).ends_with(written));
+        }
+        ask(&["batch", r#"[{"setHex":"ff","value":"1"}]"#]);
+        assert_eq!(nodes[0].json("state"), json!({"k1": r"\xff\x00", r"\xff": "1"}));
+        ask(&["record", &cluster.dir.file("n1.flight")]);
+
+        // A node that does not know the form answers with a mistake.
+        let added = cluster.ctl(of_ctl, 0).args(["add", "--no-address", "n2"]).output();
+        assert_ne!(added.expect("it runs").status.code(), Some(2));
+        assert_eq!(ask(&["shutdown"]), "bye\n");
     }
-    assert_eq!(old[0].ask("get k1"), r"value \xff\x00");
-    let typed = cluster.ctl(NEW, 0).args(["scan", "k", "--hex"]).output().expect("it runs");
-    assert!(text(&typed.stderr).contains("older version"), "{typed:?}");
 }
 
 #[test]
@@ -319,7 +328,7 @@ fn old_nodes_serve_a_new_client_with_a_prefix() {
 }
 
 #[test]
-fn counts_and_appends_wait_for_the_last_old_member_and_then_close_the_way_back() {
+fn counts_and_appends_work_beside_an_old_member_and_leave_the_way_back_open() {
     const COUNT: &str =
         r#"batch [{"check_count":"seats/","max":9},{"set":"seats/ann","value":""}]"#;
     const APPEND: &str = r#"batch [{"append":"feed/","value":"v"}]"#;
@@ -332,45 +341,15 @@ fn counts_and_appends_wait_for_the_last_old_member_and_then_close_the_way_back()
             nodes[0].ask(format!("transfer {leader}"));
             leader_of(&mut nodes) == leader
         });
-        for (node, line) in [(0, COUNT), (0, APPEND), (1, COUNT), (1, APPEND)] {
-            until("it is refused with the remedy", || {
-                let answer = nodes[node].ask(line);
-                assert!(!answer.contains("applied"), "{answer}");
-                ["refused: ", "n3", "runs an older version", "finish the upgrade"]
-                    .iter()
-                    .all(|part| answer.contains(part))
-            });
+        for (node, line) in [(0, COUNT), (0, APPEND), (2, COUNT), (2, APPEND)] {
+            until("it is applied", || nodes[node].ask(line).contains(r#""applied":true"#));
         }
     }
-    until("nothing was written", || nodes[2].ask(r#"count """#) == "count 1");
-    // Every directory still opens with the old program.
+    assert_eq!(cluster.ask_from_outside(&cluster.old, &["count", "seats/"]), "count 1");
+    let appended = nodes[2].ask("count feed/");
     nodes[1].quits();
     nodes[1] = cluster.start(Path::new(&cluster.old), 1);
-    until("it serves", || nodes[1].ask("get batches") == "value 1");
-
-    for which in [1, 2] {
-        nodes[which].quits();
-        nodes[which] = cluster.start(Path::new(NEW), which);
-        nodes[which].is_seated();
-    }
-    until("an append is applied", || nodes[2].ask(APPEND).contains(r#""appended":["feed/0000"#));
-    assert!(nodes[2].ask(COUNT).contains(r#""applied":true"#));
-    assert_eq!(cluster.ask_from_outside(&cluster.old, &["count", "seats/"]), "count 1");
-    nodes[2].quits();
-    let mut old = Command::new(&cluster.old);
-    old.args([
-        "node",
-        "--id",
-        "n3",
-        "--listen",
-        "127.0.0.1:0",
-        "--certs",
-        cluster.dir.path(),
-        "--data",
-        &cluster.data(2),
-    ]);
-    let refused = run_with_input(&mut old, b"");
-    assert!(!refused.status.success() && text(&refused.stderr).contains("format 4"), "{refused:?}");
+    until("it serves", || nodes[1].ask("count feed/") == appended);
 }
 
 /// Both releases count the same bytes for the quota, so a full store fits after a rollback, too.

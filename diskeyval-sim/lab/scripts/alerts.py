@@ -144,8 +144,7 @@ def normal_life(cluster: Cluster, released: str) -> Iterator[None]:
     """Yields after each step."""
     for node in range(3):
         cluster.start_node(node, command=[released])
-    # Nodes of 0.1.7 refuse this, and bootstrap by themselves.
-    cluster.ctl(0, "init", check=False)
+    cluster.ctl(0, "init")
     cluster.settle()
     yield
     yield from rolling_restart(cluster)

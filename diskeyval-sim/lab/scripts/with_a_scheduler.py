@@ -66,8 +66,7 @@ class Trial(Cluster):
     def play(self, old: str) -> None:
         for number in range(3):
             self.start_node(number, command=[old])
-        # Nodes of 0.1.7 refuse this, and bootstrap by themselves.
-        self.ctl(0, "init", check=False)
+        self.ctl(0, "init")
         self.wait_until_whole()
         for key, value in [("rounds", "100000"), *((f"jobs/{job}", "0") for job in JOBS)]:
             self.ctl(0, "set", f"app/{key}", value)

@@ -79,24 +79,6 @@ fn ambiguous(name: &str) -> String {
     )
 }
 
-/// Returns a valid batch with its hexadecimal keys as `state` shows them; `None` if it has none.
-pub(super) fn with_escaped_keys(text: &[u8]) -> Option<String> {
-    if !str::from_utf8(text).ok()?.contains("Hex\"") {
-        return None;
-    }
-    let mut ops = Vec::from_iter(objects(text));
-    let mut has_any = false;
-    for fields in &mut ops {
-        for name in KEY_FIELDS {
-            if let Some(digits) = fields.remove(&format!("{name}Hex")) {
-                fields.insert(name.into(), text::name(&hex::decode(digits.as_str()?).ok()?).into());
-                has_any = true;
-            }
-        }
-    }
-    has_any.then(|| Value::from_iter(ops).to_string())
-}
-
 /// Returns the operations of a batch, up to where [`parse`] has to say what is wrong.
 fn objects(text: &[u8]) -> impl Iterator<Item = serde_json::Map<String, Value>> {
     split(text).unwrap_or_default().into_iter().map_while(|given| Some(object(given).ok()?.fields))
@@ -340,14 +322,11 @@ mod tests {
     }
 
     #[test]
-    fn hexadecimal_keys_reach_a_node_as_state_shows_them() {
-        let typed = br#"[{"checkHex":"00","absent":true},{"setHex":"ff","hex":"5c78"},{"addHex":"5c7836","by":1},{"deleteHex":""}]"#;
-        let sent = with_escaped_keys(typed).expect("it has such keys");
-        assert!(
-            !sent.contains("Hex") && parse(typed).is_ok() && parse(sent.as_bytes()) == parse(typed),
-            "{sent}"
-        );
-        assert_eq!(with_escaped_keys(br#"[{"set":"Hex","hex":"ff"}]"#), None);
+    fn a_key_is_the_same_in_digits_and_as_state_shows_it() {
+        let digits = br#"[{"setHex":"ff","hex":"5c78"},{"addHex":"5c7836","by":1}]"#;
+        let escaped = br#"[{"set":"\\xff","hex":"5c78"},{"add":"\\\\x6","by":1}]"#;
+        let expected = Batch::from(vec![Op::set(&b"\xff"[..], r"\x"), Op::add(r"\x6", 1)]);
+        assert_eq!([parse(digits), parse(escaped)], [Ok(expected.clone()), Ok(expected)]);
     }
 
     #[test]

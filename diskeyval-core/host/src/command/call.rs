@@ -10,6 +10,10 @@ use super::{
 };
 use crate::disk::text_files::describe_lookalike;
 
+/// The answer to `quit` where it could be taken for `shutdown`.
+pub const QUIT_STOPS_NO_NODE: &str =
+    "`quit` only ends a prompt or a file of commands: `ctl shutdown` stops the node";
+
 /// A valid command.
 #[derive(Clone, Debug)]
 pub struct Call {
@@ -68,6 +72,9 @@ impl Call {
         if origin == Origin::User && given.row.name() == "batch" {
             batch::refuse_escapes(&given.values[0])?;
         }
+        if origin == Origin::Ctl && given.row.name() == "quit" {
+            return Err(QUIT_STOPS_NO_NODE.to_owned().into());
+        }
         if given.row.group == Group::Keys && !given.row.only_reads() {
             given
                 .typed()
@@ -103,19 +110,9 @@ impl Call {
         Call::new(Arguments::new(row, flags, values).ok()?, Origin::Ctl).ok()
     }
 
-    /// Returns a line that a node reads as exactly this command. Nodes of the release before know
-    /// neither `--no-address` nor hexadecimal keys.
+    /// Returns a line that a node reads as exactly this command.
     pub fn line(&self) -> Vec<u8> {
-        let row = self.given.row;
-        if row.required_flag() == Some("--no-address") {
-            [b"add ", &self.given.values[0][..]].concat()
-        } else if row.name() == "batch"
-            && let Some(json) = batch::with_escaped_keys(&self.given.values[0])
-        {
-            [b"batch ", json.as_bytes()].concat()
-        } else {
-            syntax::write_line(&self.given, Origin::Ctl)
-        }
+        syntax::write_line(&self.given, Origin::Ctl)
     }
 
     /// Returns such a line that a person can read and type.

@@ -21,9 +21,9 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
 /// Why `lock` needs a command, and why there is no plain `unlock`.
-pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is released \
-                                      when that ends: put the work into COMMAND of `diskeyval ctl \
-                                      lock K SECONDS COMMAND...`, or of `diskeyval client`";
+pub(super) const LOCK_NEEDS_COMMAND: &str =
+    "a lock lasts for as long as a program runs, and is released when that ends: put the work into \
+     COMMAND of `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
 
 /// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder
 /// works.

@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{
-    Error, MAX_MEMBERS, Member, MemberChange, MemberRole, NodeId, Read, Refusal,
-};
+use diskeyval_proto::{Error, MAX_MEMBERS, MemberChange, MemberRole, NodeId, Read, Refusal};
 
 use super::operate::Operate;
 
@@ -50,11 +48,7 @@ pub(super) fn change(
         _ => {}
     }
     let mistake = match &change {
-        _ if node.is_client() => None,
-        MemberChange::AddLearner { member: Member { node: id, address: None } } => {
-            check_addition(node, id)
-        }
-        MemberChange::Remove { node: id } => check_removal(node, id),
+        MemberChange::Remove { node: id } if !node.is_client() => check_removal(node, id),
         _ => None,
     };
     match mistake {
@@ -62,22 +56,6 @@ pub(super) fn change(
         None => node
             .submit_change(change, CHANGE_TIMEOUT, is_caller_waiting)
             .map(|revision| format!("ok {revision}")),
-    }
-}
-
-/// The `ctl` of 0.1.7 also sends `add K` if its user has forgotten the number of `add K BY`.
-fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
-    let key = || Bytes::copy_from_slice(id.as_str().as_bytes());
-    let found =
-        node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
-    let is_known =
-        node.status().is_ok_and(|status| status.members.iter().any(|member| member.node_id == *id));
-    match found {
-        _ if is_known => None,
-        Ok(Some(_)) => Some(format!(
-            "{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"
-        )),
-        _ => None,
     }
 }
 

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, ErrorKind, Write};
 
 use super::{CUT_OFF, Piece, Stream};
 
-/// The answer to `quit`.
+/// The answer to `shutdown`, and to `quit` at a node itself.
 pub const BYE: &str = "bye";
 
 /// An answer of one line.

@@ -59,7 +59,7 @@ fn respond_to(
     })
 }
 
-/// Answers one line of `ctl`, which may disconnect. Breaks after `quit` and at the end of the
+/// Answers one line of `ctl`, which may disconnect. Breaks after `shutdown` and at the end of the
 /// input.
 pub(crate) fn answer_line(
     node: &dyn Operate,

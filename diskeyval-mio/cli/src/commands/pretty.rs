@@ -144,12 +144,6 @@ fn undo(undone: &Value) -> String {
         ("writtenSince", "left alone, being written since", 100),
         ("expired", "left out, since the TTL is over", 3),
         ("leased", "left alone, being a lock or part of a lease", 3),
-        // Only a node of 0.1.7 has this list.
-        (
-            "createdSince",
-            "left deleted, being created after that revision (with UNTIL, they come back)",
-            100,
-        ),
         ("deletedBefore", &earlier, 100),
     ];
     let lines = kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(

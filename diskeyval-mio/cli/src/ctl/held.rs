@@ -39,8 +39,8 @@ impl Connection<'_> {
         match text.strip_prefix("ok ").map(str::parse) {
             Some(Ok(token)) => {
                 self.answers.get_mut().leave_timeouts_to_caller();
-                // This process keeps a copy until the command has ended. A node of 0.1.7 sends
-                // none.
+                // This process keeps a copy until the command has ended. A sandbox may have
+                // kept the node from sending it.
                 let _inherited = self.answers.get_mut().descriptor.take().map(out_of_the_way);
                 let lock = OfNode {
                     node: self,

@@ -195,7 +195,6 @@ fn typing_mistakes_change_nothing() {
     for (args, code, said) in [
         (&["add", "visits"][..], 2, "`add visits 1` counts"),
         (&["add", "new"], 2, "`add --no-address new`"),
-        (&["add", "--no-address", "visits"], 1, "visits is a key"),
         (&["add", "other", ""], 2, "an argument is empty"),
         (&["remove", "n33"], 1, "n33 is no member"),
         (&["promote", "n33"], 1, "n33 is no member"),

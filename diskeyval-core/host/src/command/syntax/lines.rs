@@ -11,8 +11,9 @@ use super::{
     Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, options_of_redis,
     or_help, read_list, rows_for, unknown_option,
 };
+use crate::command::locks::LOCK_NEEDS_COMMAND;
 use crate::command::row::{Kind, Row};
-use crate::command::{Arguments, LOCK_NEEDS_COMMAND, Mistake, text};
+use crate::command::{Arguments, Mistake, text};
 
 pub(in crate::command) const QUOTED: &str = "the form of this command is `quoted COMMAND \"K\" \
                                              ...`, with K in quotation marks as `state` shows it";

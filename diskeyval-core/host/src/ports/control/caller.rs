@@ -16,7 +16,7 @@
 //!   `ok DIRECTORY`, or a refusal.
 //! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this
 //!   prefix has begun, or `absent`.
-//! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
+//! - `attached record -` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then
 //!   `ok COUNT`. `attached spared` answers `ok COUNT` for the locks and leased keys that the last
 //!   export has left out.
@@ -78,8 +78,8 @@ impl<'s> Caller<'s> {
         }
     }
 
-    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node`
-    /// returns `None`.
+    /// Answers commands until `shutdown`, the end of the input, or the end of the node, when
+    /// `node` returns `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
         let _in_span = self.span.clone().entered();
@@ -164,8 +164,6 @@ impl<'s> Caller<'s> {
                 false => Ok(()),
             };
         }
-        // The `ctl` of 0.1.7 names no file for a recording.
-        let command = if command.trim_ascii() == b"record" { b"record -" } else { command };
         let command = match Call::parse_sent(command).map(|call| call?.for_caller) {
             Ok(Some(command)) => command,
             Ok(None) => return self.send_line(&error_reply("this command cannot be attached")),

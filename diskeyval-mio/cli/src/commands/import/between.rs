@@ -25,8 +25,6 @@ pub(in crate::commands) struct Between {
     pub(super) is_dry_run: bool,
     /// The most pairs of the next page.
     page_limit: usize,
-    /// A node of the release before lacks `--hex`.
-    node_has_hex: bool,
     /// The keys that a dry run has listed.
     pub(super) listed: usize,
     /// How many keys were passed over for each reason.
@@ -112,7 +110,6 @@ impl Between {
                 until,
                 is_dry_run,
                 page_limit: PAIRS_PER_KEY,
-                node_has_hex: true,
                 listed: 0,
                 passed_over: BTreeMap::new(),
             }),
@@ -190,9 +187,8 @@ impl Between {
         pairs.iter().for_each(|pair| _ = unread.insert(&pair.key[..], pair));
         let mut plan = Plan { revision: 0, pairs: Vec::new(), passed_over: Vec::new() };
         // Escapes take ten times as long as digits.
-        let is_binary = pairs.iter().any(|pair| as_text(&pair.value).is_none());
+        let is_hex = pairs.iter().any(|pair| as_text(&pair.value).is_none());
         while let Some((&first, &last)) = unread.keys().next().zip(unread.keys().next_back()) {
-            let is_hex = is_binary && self.node_has_hex;
             let named = |command: &str| format!("{command}{}", if is_hex { " --hex" } else { "" });
             // A range lacks its end, and a key after the last one may be too long.
             let call = match first == last {
@@ -204,10 +200,6 @@ impl Between {
             };
             let page: Page = match ask(target, &call?)? {
                 Ok(page) => page,
-                Err(answer) if is_hex && answer.starts_with("error: ") => {
-                    self.node_has_hex = false;
-                    continue;
-                }
                 Err(answer) => return Ok(Err(answer)),
             };
             // What is written from now on is no part of the mistake.

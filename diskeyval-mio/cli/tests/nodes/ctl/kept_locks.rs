@@ -33,7 +33,7 @@ fn a_lock_without_a_command_is_refused_with_the_form_that_has_one() {
     assert_eq!(dev.ask("ctl", &["count", "lock/"]), "count 1\n");
     assert_eq!(job.finish(), Some(0));
 
-    // The `ctl` of 0.1.7 leaves the refusal to the node.
+    // The same holds for the stdin of a node.
     let mut node = Node::of(diskeyval().args(["node", "--alone"]));
     for line in ["lock job 60", "unlock job"] {
         let answer = node.ask(line);

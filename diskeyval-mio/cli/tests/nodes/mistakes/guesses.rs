@@ -105,7 +105,8 @@ fn the_control_socket_takes_what_ctl_has_checked_or_escaped() {
         node.json("state"),
         json!({"k": "--verbose", "--": "v", "a b": r"\xff\n", r"\xff": r"C:\\x64"})
     );
-    assert_eq!(ask("quit"), "bye");
+    assert!(ask("quit").contains("`ctl shutdown` stops the node"));
+    assert_eq!(ask("shutdown"), "bye");
     assert_eq!(node.ended().code(), Some(0));
 }
 

@@ -82,8 +82,8 @@ pub(super) const CASES: &[Case] = &[
     #[cfg(unix)]
     case(
         "commands-at-a-socket",
-        "A node answers commands on its control socket, even while it waits for its peers; `quit` \
-         stops it, and the socket is removed.",
+        "A node answers commands on its control socket, even while it waits for its peers; \
+         `shutdown` stops it, and the socket is removed.",
         |fixture| wait(start::commands_at_a_socket(fixture)),
     ),
     case(

@@ -226,7 +226,7 @@ pub(super) async fn commands_at_a_socket(fixture: &Fixture<'_>) {
     assert!(ask("status").contains("\"nodeId\":\"n1\""));
     assert!(ask("transfer n3").starts_with("refused: "));
     assert!(ask("sett").starts_with("error: "));
-    assert_eq!(ask("quit"), "bye");
+    assert_eq!(ask("shutdown"), "bye");
     assert_eq!(refused(node.status().await), Refusal::Stopped);
     node.end().await;
     assert!(!fixture.is_there("n1.sock"));
