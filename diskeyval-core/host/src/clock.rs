@@ -7,25 +7,54 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-#[cfg(any(target_os = "linux", target_os = "android", target_vendor = "apple"))]
-use rustix::time::ClockId;
-
 use diskeyval_proto::Instant;
 
-/// The clock of the operating system that includes suspension.
-#[cfg(any(target_os = "linux", target_os = "android"))]
-const CLOCK: ClockId = ClockId::Boottime;
+cfg_select! {
+    any(target_os = "linux", target_os = "android", target_vendor = "apple") => {
+        use rustix::time::{ClockId, clock_gettime};
 
-/// The clock of the operating system that includes suspension. On Linux, the clock with this name
-/// does not.
-#[cfg(target_vendor = "apple")]
-const CLOCK: ClockId = ClockId::Monotonic;
+        /// The clock of the operating system that includes suspension.
+        #[derive(Clone, Debug)]
+        struct Source;
+
+        impl Source {
+            fn new() -> Source {
+                Source
+            }
+
+            fn nanos(&self) -> u64 {
+                let reading = clock_gettime(cfg_select! {
+                    // On Linux, the clock with this name does not include suspension.
+                    target_vendor = "apple" => ClockId::Monotonic,
+                    _ => ClockId::Boottime,
+                });
+                let seconds = u64::try_from(reading.tv_sec).unwrap_or(0);
+                let nanos = u64::try_from(reading.tv_nsec).unwrap_or(0);
+                seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
+            }
+        }
+    }
+    _ => {
+        /// The clock of the standard library, and its reading at the start.
+        #[derive(Clone, Debug)]
+        struct Source(std::time::Instant);
+
+        impl Source {
+            fn new() -> Source {
+                Source(std::time::Instant::now())
+            }
+
+            fn nanos(&self) -> u64 {
+                u64::try_from(self.0.elapsed().as_nanos()).unwrap_or(u64::MAX)
+            }
+        }
+    }
+}
 
 /// A clock that includes suspension; where the system has none, the clock of the standard library.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    #[cfg(not(any(target_os = "linux", target_os = "android", target_vendor = "apple")))]
-    zero: std::time::Instant,
+    source: Source,
 }
 
 impl Default for Clock {
@@ -38,34 +67,18 @@ impl Clock {
     /// Creates a clock. If the system has a clock that includes suspension, all clocks of a machine
     /// show the same time; otherwise each begins at zero.
     pub fn new() -> Clock {
-        Clock {
-            #[cfg(not(any(target_os = "linux", target_os = "android", target_vendor = "apple")))]
-            zero: std::time::Instant::now(),
-        }
+        Clock { source: Source::new() }
     }
 
     /// Returns the current time for the engine. Call this once a turn, after the last input was
     /// received.
     pub fn now(&self) -> Instant {
-        Instant::from_nanos(self.nanos())
+        Instant::from_nanos(self.source.nanos())
     }
 
     /// Returns how long to wait until `at`; zero if that has passed.
     pub fn until(&self, at: Instant) -> Duration {
         at.since(self.now())
-    }
-
-    #[cfg(any(target_os = "linux", target_os = "android", target_vendor = "apple"))]
-    fn nanos(&self) -> u64 {
-        let reading = rustix::time::clock_gettime(CLOCK);
-        let seconds = u64::try_from(reading.tv_sec).unwrap_or(0);
-        let nanos = u64::try_from(reading.tv_nsec).unwrap_or(0);
-        seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
-    }
-
-    #[cfg(not(any(target_os = "linux", target_os = "android", target_vendor = "apple")))]
-    fn nanos(&self) -> u64 {
-        u64::try_from(self.zero.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 }
 

@@ -186,7 +186,11 @@ pub struct CertsArgs {
     pub(crate) dir: PathBuf,
 
     /// The ids of the nodes: 1 to 63 of A-Z a-z 0-9 _ . -
-    #[arg(value_name = "NODE", value_parser = node_id, required_unless_present_any = ["client", "secret_file"])]
+    #[arg(
+        value_name = "NODE",
+        value_parser = node_id,
+        required_unless_present_any = ["client", "secret_file"]
+    )]
     pub(crate) nodes: Vec<NodeId>,
 
     /// The name of a client; can be given several times
@@ -404,7 +408,7 @@ pub(crate) fn print_completion(shell: Shell) -> Result<(), Failure> {
 
 /// What clap says in several lines, in one: what is wrong and its tips, without the usage.
 fn summary(rendered: &str) -> String {
-    let said = rendered.strip_prefix("error: ").unwrap_or(rendered);
+    let said = rendered.trim_prefix("error: ");
     let end =
         ["\n\nUsage:", "\n\nFor more information"].iter().filter_map(|mark| said.find(mark)).min();
     let said = said[..end.unwrap_or(said.len())].replace("\n\n", "; ");

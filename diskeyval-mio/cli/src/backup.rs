@@ -77,7 +77,7 @@ pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
         BackupCommand::Verify { file } => {
             let BackupSummary { cluster, revision, keys, date } =
                 read(file, verify_backup).map_err(failed_check)?;
-            let date = date.map(|date| format!(", made at {}", utc(date))).unwrap_or_default();
+            let date = date.map_or_default(|date| format!(", made at {}", utc(date)));
             let keys = count(keys, "key", "keys");
             // Stdout may be closed.
             let _ = writeln!(

@@ -113,7 +113,7 @@ fn only_client(dir: &Path) -> Result<String, Failure> {
     let entries = fs::read_dir(dir).map_err(|error| bad(&io_error_text(&error)))?;
     let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
     let mut names: Vec<String> = files
-        .filter_map(|file| Some(file.strip_prefix("client-")?.strip_suffix("-key.pem")?.to_owned()))
+        .filter_map(|file| Some(file.strip_circumfix("client-", "-key.pem")?.to_owned()))
         .collect();
     names.small_sort();
     match &names[..] {

@@ -83,7 +83,7 @@ impl Job<'_> {
     /// Returns `None` if the arguments are not `lock K SECONDS COMMAND…`.
     pub(crate) fn of(words: &[OsString]) -> Result<Option<Job<'_>>, Failure> {
         let [lock, name, seconds, rest @ ..] = words else { return Ok(None) };
-        let rest = rest.strip_prefix(&[OsString::from("--")]).unwrap_or(rest);
+        let rest = rest.trim_prefix(&[OsString::from("--")]);
         let (true, [program, args @ ..]) = (
             lock == "lock" && words[3..] != ["--help"] && !(name == "--" && words.len() == 4),
             rest,

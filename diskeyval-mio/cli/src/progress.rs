@@ -69,7 +69,7 @@ impl Progress {
     /// Shows a number of bytes, and its part of `total`.
     pub(crate) fn of_bytes(verb: &'static str, bytes: &Counter, total: Option<u64>) -> Progress {
         let (bytes, total) =
-            (bytes.clone(), total.map(|total| format!(" of {}", size(total))).unwrap_or_default());
+            (bytes.clone(), total.map_or_default(|total| format!(" of {}", size(total))));
         Progress::start(move || format!("{}{total} {verb}", size(bytes.get())))
     }
 }

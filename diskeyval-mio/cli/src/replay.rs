@@ -41,7 +41,13 @@ pub struct ReplayArgs {
     to_script: Option<PathBuf>,
 
     /// The number of turns in that script
-    #[arg(long, value_name = "N", default_value_t = 30, requires = "to_script", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 30,
+        requires = "to_script",
+        value_parser = clap::value_parser!(u64).range(1..)
+    )]
     turns: u64,
 }
 

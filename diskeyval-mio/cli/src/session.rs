@@ -1,5 +1,6 @@
 //! The end of a node's process: its reasons, and what it waits for.
 
+use std::mem::DropGuard;
 use std::process;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
@@ -54,9 +55,12 @@ impl Session {
     }
 
     /// Marks an answer in progress until the returned value is dropped.
-    pub(crate) fn busy(&self) -> Busy<'_> {
+    pub(crate) fn busy(&self) -> impl Sized {
         *self.lock() = true;
-        Busy(self)
+        DropGuard::new(self, |session| {
+            *session.lock() = false;
+            session.idle.notify_all();
+        })
     }
 
     /// Waits until no answer is in progress, for `span` at most, since the client may not read it.
@@ -67,16 +71,6 @@ impl Session {
 
     fn lock(&self) -> MutexGuard<'_, bool> {
         self.busy.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// An answer is in progress while this value exists.
-pub(crate) struct Busy<'a>(&'a Session);
-
-impl Drop for Busy<'_> {
-    fn drop(&mut self) {
-        *self.0.lock() = false;
-        self.0.idle.notify_all();
     }
 }
 

@@ -23,48 +23,49 @@ pub(crate) fn is_pretty() -> bool {
 
 /// Returns `true` if stdin is `/dev/null`, as that of a service or a scheduled job is.
 pub(crate) fn is_stdin_a_null_device() -> bool {
-    #[cfg(unix)]
-    {
-        use rustix::fs::{FileType, fstat};
-        let is_device = fstat(io::stdin())
-            .is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_char_device());
-        is_device && !io::stdin().is_terminal()
+    cfg_select! {
+        unix => {
+            use rustix::fs::{FileType, fstat};
+            let is_device = fstat(io::stdin())
+                .is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_char_device());
+            is_device && !io::stdin().is_terminal()
+        }
+        _ => false,
     }
-    #[cfg(not(unix))]
-    false
 }
 
 /// Returns `true` if stderr leads to the same file or pipe as stdout, as after `2>&1` or under
 /// `nohup`. A terminal does not count.
 pub(crate) fn is_stderr_in_stdout() -> bool {
-    #[cfg(unix)]
-    {
-        use rustix::fs::fstat;
-        let (Ok(out), Ok(errors)) = (fstat(io::stdout()), fstat(io::stderr())) else {
-            return false;
-        };
-        (out.st_dev, out.st_ino) == (errors.st_dev, errors.st_ino) && !io::stdout().is_terminal()
+    cfg_select! {
+        unix => {
+            use rustix::fs::fstat;
+            let (Ok(out), Ok(errors)) = (fstat(io::stdout()), fstat(io::stderr())) else {
+                return false;
+            };
+            (out.st_dev, out.st_ino) == (errors.st_dev, errors.st_ino)
+                && !io::stdout().is_terminal()
+        }
+        _ => false,
     }
-    #[cfg(not(unix))]
-    false
 }
 
 /// Returns `true` if a program has written stdin, and no longer reads stdout.
 pub(crate) fn has_caller_left() -> bool {
-    #[cfg(unix)]
-    {
-        use rustix::event::{PollFd, PollFlags, Timespec, poll};
-        use rustix::fs::{FileType, fstat};
-        let is_file =
-            fstat(io::stdin()).is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_file());
-        let stdout = io::stdout();
-        let mut polled = [PollFd::new(&stdout, PollFlags::OUT)];
-        !is_file
-            && poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok()
-            && polled[0].revents().intersects(PollFlags::HUP | PollFlags::ERR)
+    cfg_select! {
+        unix => {
+            use rustix::event::{PollFd, PollFlags, Timespec, poll};
+            use rustix::fs::{FileType, fstat};
+            let is_file = fstat(io::stdin())
+                .is_ok_and(|found| FileType::from_raw_mode(found.st_mode).is_file());
+            let stdout = io::stdout();
+            let mut polled = [PollFd::new(&stdout, PollFlags::OUT)];
+            !is_file
+                && poll(&mut polled, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok()
+                && polled[0].revents().intersects(PollFlags::HUP | PollFlags::ERR)
+        }
+        _ => false,
     }
-    #[cfg(not(unix))]
-    false
 }
 
 #[cfg(unix)]
@@ -73,13 +74,13 @@ static FOUND: Mutex<Option<rustix::termios::Termios>> = Mutex::new(None);
 /// Returns `true` if a shell runs this process in the background (`&`). Reading from the terminal
 /// would stop the process then.
 pub(crate) fn is_in_background() -> bool {
-    #[cfg(unix)]
-    {
-        rustix::termios::tcgetpgrp(io::stdin())
-            .is_ok_and(|front| front != rustix::process::getpgrp())
+    cfg_select! {
+        unix => {
+            rustix::termios::tcgetpgrp(io::stdin())
+                .is_ok_and(|front| front != rustix::process::getpgrp())
+        }
+        _ => false,
     }
-    #[cfg(not(unix))]
-    false
 }
 
 /// Stores the settings of the terminal.

@@ -122,7 +122,7 @@ impl Cluster {
 
     fn upgraded(&self) -> Vec<usize> {
         // A node that is being upgraded is not upgraded yet.
-        self.upgraded.try_lock().map(|upgraded| upgraded.clone()).unwrap_or_default()
+        self.upgraded.try_lock().map_or_default(|upgraded| upgraded.clone())
     }
 
     /// One at a time, as the manual says.

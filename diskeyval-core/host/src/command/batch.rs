@@ -17,7 +17,10 @@ use crate::api::handle::key_in_the_way;
 use crate::api::results::Added;
 
 /// The form of the command, with an example of each operation.
-pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"},{"check_count":"PREFIX","max":N},{"append":"PREFIX","value":"V"}]"#;
+pub(super) const FORM: &str = concat!(
+    r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},"#,
+    r#"{"delete":"K"},{"check_count":"PREFIX","max":N},{"append":"PREFIX","value":"V"}]"#
+);
 
 /// The fields that name a key. With `Hex` after its name, each takes hexadecimal digits.
 const KEY_FIELDS: [&str; 6] = ["check", "set", "add", "delete", "check_count", "append"];
@@ -75,7 +78,8 @@ pub(super) fn refuse_escapes(text: &[u8]) -> Result<(), String> {
 fn ambiguous(name: &str) -> String {
     let other = if name == "value" { "hex".into() } else { format!("{name}Hex") };
     format!(
-        r"`{name}` has `\x`, which may be text or an escape: give the bytes as `{other}`, with two hexadecimal digits each"
+        "`{name}` has `\\x`, which may be text or an escape: give the bytes as `{other}`, with \
+         two hexadecimal digits each"
     )
 }
 
@@ -302,9 +306,11 @@ mod tests {
 
     #[test]
     fn each_operation_is_read_from_its_json_form() {
-        let text = br#" [{"check":"a","revision":7}, {"check":"b","absent":true}, {"check":"c","value":"x"},
-            {"set":"\\xff","value":""}, {"set":"h","hex":"00fF"}, {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"},
-            {"check_count":"seats/","max":9}, {"check_count":"","min":1}, {"append":"feed/","value":"v","seconds":2}] "#;
+        let text = br#" [{"check":"a","revision":7}, {"check":"b","absent":true},
+            {"check":"c","value":"x"}, {"set":"\\xff","value":""}, {"set":"h","hex":"00fF"},
+            {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"},
+            {"check_count":"seats/","max":9}, {"check_count":"","min":1},
+            {"append":"feed/","value":"v","seconds":2}] "#;
         let expected = Batch::from([
             Op::check("a", Expect::Revision(7)),
             Op::check("b", Expect::Absent),

@@ -117,7 +117,7 @@ impl Call {
 
     /// Returns such a line that a person can read and type.
     pub fn typed_line(&self) -> String {
-        String::from_utf8_lossy(&syntax::write_line(&self.given, Origin::User)).into_owned()
+        String::from_utf8_lossy_owned(syntax::write_line(&self.given, Origin::User))
     }
 
     /// Carries out the command at a node or client of this process.
@@ -136,7 +136,7 @@ impl Call {
 
 /// Adds the first character that only looks like a space, a quotation mark or a hyphen.
 pub(super) fn with_lookalike(mut mistake: Mistake, line: &[u8]) -> Mistake {
-    let text = String::from_utf8_lossy(line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line));
+    let text = String::from_utf8_lossy(line.trim_prefix(b"\xef\xbb\xbf"));
     if let Some((column, what)) =
         (1..).zip(text.chars()).find_map(|(column, char)| Some((column, describe_lookalike(char)?)))
     {

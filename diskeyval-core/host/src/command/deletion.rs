@@ -99,7 +99,12 @@ impl Deletion<'_> {
                 continue;
             }
             if rest.is_some() && !self.steps.may_have_written {
-                info!(target: log::HANDLE, node = %self.node.id(), "`delete --prefix {}` begins after revision {}", text::quoted(prefix), self.before);
+                info!(
+                    target: log::HANDLE, node = %self.node.id(),
+                    "`delete --prefix {}` begins after revision {}",
+                    text::quoted(prefix),
+                    self.before
+                );
             }
             if std::mem::take(&mut wants_copy) {
                 *copy = self.begin_copy(prefix)?;
@@ -280,13 +285,21 @@ pub(super) fn delete_prefix(
     });
     Ok(match done {
         Ok(()) => {
-            info!(target: log::HANDLE, node = %id, "`delete --prefix` has deleted {count} keys: `undo {prefix} {before} {until}` brings them back {source}");
+            info!(
+                target: log::HANDLE, node = %id,
+                "`delete --prefix` has deleted {count} keys: `undo {prefix} {before} {until}` \
+                 brings them back {source}"
+            );
             format!("ok {until} {count}")
         }
         Err(error) => {
             // A write without an answer may have had its effect.
             let until = node.view().map_or(until, |view| view.revision().max(until));
-            warn!(target: log::HANDLE, node = %id, "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before} {until}` brings them back {source}");
+            warn!(
+                target: log::HANDLE, node = %id,
+                "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before} \
+                 {until}` brings them back {source}"
+            );
             text::one_line(&format!(
                 "unknown: {count} keys are deleted, and others may be left: repeat the command \
                  ({error})"

@@ -21,9 +21,9 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
 /// Why `lock` needs a command, and why there is no plain `unlock`.
-pub(super) const LOCK_NEEDS_COMMAND: &str =
-    "a lock lasts for as long as a program runs, and is released when that ends: put the work into \
-     COMMAND of `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
+pub(super) const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is \
+    released when that ends: put the work into COMMAND of `diskeyval ctl lock K SECONDS \
+    COMMAND...`, or of `diskeyval client`";
 
 /// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder
 /// works.
@@ -125,7 +125,7 @@ pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
     let places = places(node, QUEUES.as_bytes())?;
     // A client may not be allowed to read the status, which has the ages.
     let status = node.status().ok();
-    let hosts = status.as_ref().map(Hosts::of).unwrap_or_default();
+    let hosts = status.as_ref().map_or_default(Hosts::of);
     Ok(Response::lazy(move |f| {
         let process = |place, holds| json(&Process::of(place, status.as_ref(), &hosts, holds));
         let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| {
@@ -161,9 +161,11 @@ pub(super) fn force_unlock(
             let holder = text::escape(&found.value);
             // The node of a client logs the release.
             if !node.is_client() {
-                let holder =
-                    node.status().as_ref().map(Hosts::of).unwrap_or_default().add_to(&holder);
-                crate::log::warn!(target: crate::log::HANDLE, node = %node.id(), token = held, "`unlock --force` has taken the lock \"{shown}\" from {holder}");
+                let holder = node.status().as_ref().map_or_default(Hosts::of).add_to(&holder);
+                crate::log::warn!(
+                    target: crate::log::HANDLE, node = %node.id(), token = held,
+                    "`unlock --force` has taken the lock \"{shown}\" from {holder}"
+                );
             }
             format!("ok {held} {holder}")
         }

@@ -17,7 +17,10 @@ pub(super) fn slow(latencies: &Latencies) -> Vec<Value> {
     let rows = latencies.slowest.iter().map(|(took, begun, caller)| {
         let (key, ago) = (text::name(begun.key()), latencies.now.since(begun.at).as_secs());
         let caller = if caller.is_empty() && !begun.command.is_empty() { "local" } else { caller };
-        json!({"kind": begun.what.name(), "key": key, "micros": took, "secondsAgo": ago, "command": begun.command, "caller": caller})
+        json!({
+            "kind": begun.what.name(), "key": key, "micros": took, "secondsAgo": ago,
+            "command": begun.command, "caller": caller,
+        })
     });
     rows.collect()
 }
@@ -54,9 +57,11 @@ pub(super) fn clients(
     let rows = callers.iter().map(|Caller { kind, name, tally }| {
         let key = text::name(tally.last_key());
         json!({
-            "kind": kind, "name": name, "writes": tally.writes, "bytes": tally.bytes, "refusals": tally.refusals, "lastKey": key,
-            "reads": tally.reads, "readBytes": tally.read_bytes, "longestMicros": tally.longest_micros,
-            "blockingMicros": tally.blocking_micros, "command": tally.last_command, "host": hosts.get(name),
+            "kind": kind, "name": name, "writes": tally.writes, "bytes": tally.bytes,
+            "refusals": tally.refusals, "lastKey": key, "reads": tally.reads,
+            "readBytes": tally.read_bytes, "longestMicros": tally.longest_micros,
+            "blockingMicros": tally.blocking_micros, "command": tally.last_command,
+            "host": hosts.get(name),
         })
     });
     Ok(operate::json(&rows.collect::<Value>()).into())

@@ -84,7 +84,7 @@ impl NewPage<'_> {
 }
 
 fn cluster_of(status: &Status) -> String {
-    status.cluster_id.map(|id| id.to_string()).unwrap_or_default()
+    status.cluster_id.map_or_default(|id| id.to_string())
 }
 
 /// Returns the directory for a copy of these keys, or why there can be none.
@@ -324,9 +324,8 @@ mod tests {
         while let Some(page) = reader.next_page(Duration::from_secs(110)).expect("whole") {
             let doubt = if page.is_doubtful { " doubtful" } else { "" };
             for (key, offset, lifetime) in page.pairs {
-                let value = offset
-                    .map(|offset| reader.value_at(offset).expect("a value"))
-                    .unwrap_or_default();
+                let value =
+                    offset.map_or_default(|offset| reader.value_at(offset).expect("a value"));
                 read.push(format!("{} {key:?} {value:?} {lifetime:?}{doubt}", page.revision));
             }
         }

@@ -178,7 +178,11 @@ pub(super) fn undo(
     match done {
         Ok(()) if undo.summary.dry_run => {}
         Ok(()) => {
-            info!(target: log::HANDLE, node = %node.id(), "`undo` has brought {} back to revision {after}", text::quoted(&undo.prefix))
+            info!(
+                target: log::HANDLE, node = %node.id(),
+                "`undo` has brought {} back to revision {after}",
+                text::quoted(&undo.prefix)
+            )
         }
         Err(error) if !undo.steps.may_have_written => return Err(error),
         Err(error) => {

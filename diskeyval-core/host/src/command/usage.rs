@@ -72,7 +72,8 @@ fn of(view: &View, prefix: &[u8]) -> Value {
             || json!({"prefix": text::name(&one.prefix.0), "keys": one.keys, "bytes": one.bytes}),
         )
     };
-    json!({"keys": keys, "bytes": bytes, "segments": largest.into_sorted_vec().into_iter().filter_map(row).collect::<Value>()})
+    let segments: Value = largest.into_sorted_vec().into_iter().filter_map(row).collect();
+    json!({"keys": keys, "bytes": bytes, "segments": segments})
 }
 
 #[cfg(test)]

@@ -295,8 +295,8 @@ fn host_name(host: &str) -> Result<SanType, CertsError> {
     if let Ok(address) = host.trim_start_matches('[').trim_end_matches(']').parse() {
         return Ok(SanType::IpAddress(address));
     }
-    let name = host.strip_suffix('.').unwrap_or(host);
-    match DnsName::try_from(name.strip_prefix("*.").unwrap_or(name)) {
+    let name = host.trim_suffix('.');
+    match DnsName::try_from(name.trim_prefix("*.")) {
         Ok(_) => Ok(SanType::DnsName(name.try_into().map_err(crypto)?)),
         Err(_) => Err(CertsError::BadHost { given: host.chars().take(80).collect() }),
     }

@@ -151,7 +151,7 @@ pub fn save_chunks<E: From<BackupError>>(
     }
     // A kill leaves this file. With the same extension, whatever prunes old backups removes it.
     let extension =
-        path.extension().map(|extension| format!(".{}", extension.display())).unwrap_or_default();
+        path.extension().map_or_default(|extension| format!(".{}", extension.display()));
     let file = tempfile::Builder::new()
         .prefix(".incomplete-")
         .suffix(&extension)

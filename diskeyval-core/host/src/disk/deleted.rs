@@ -102,8 +102,8 @@ impl SafetyCopies {
             } else if copy.remove() {
                 warn!(
                     target: log::FILES,
-                    "the copy of deleted keys {} was removed early, since the newer copies exceed the quota \
-                     or number {MAX_COPIES}",
+                    "the copy of deleted keys {} was removed early, since the newer copies exceed \
+                     the quota or number {MAX_COPIES}",
                     copy.path().display()
                 );
             }

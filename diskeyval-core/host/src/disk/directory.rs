@@ -131,8 +131,10 @@ impl Directory {
         (self._directory_lock, self.lock_file) = locks;
         self.files().replace_by(found);
         let path = self.files().path().display();
-        warn!(target: log::FILES, "the directory {path} was removed and created again; this node writes its \
-            files back");
+        warn!(
+            target: log::FILES,
+            "the directory {path} was removed and created again; this node writes its files back"
+        );
         Ok(())
     }
 

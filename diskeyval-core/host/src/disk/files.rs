@@ -293,8 +293,11 @@ impl Files {
             .filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
         for file in removed.map(|(file, _)| *file).collect::<Vec<_>>() {
             if let Err(error) = self.restore_file(file) {
-                warn!(target: log::FILES, %file, %error, "this file was removed by another process while it \
-                    is in use, and cannot be restored");
+                warn!(
+                    target: log::FILES, %file, %error,
+                    "this file was removed by another process while it is in use, and cannot be \
+                     restored"
+                );
                 // The file can still be read. An incomplete copy only takes space.
                 let _ = self.directory.files().remove(&unfinished_name(file));
             }
@@ -318,8 +321,10 @@ impl Files {
         copy.sync_all()?;
         self.directory.files().rename(&unfinished, &file.to_string())?;
         self.directory.files().sync()?;
-        warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is \
-            restored");
+        warn!(
+            target: log::FILES, %file,
+            "this file was removed by another process while it is in use; it is restored"
+        );
         // Everything in the copy is durable.
         self.open.insert(file, OpenFile { file: copy, dirty: false, used: self.uses });
         Ok(())
@@ -464,29 +469,24 @@ fn create_zeroed(directory: &OpenDirectory, name: &str, size: u64) -> io::Result
     Ok(file)
 }
 
-#[cfg(unix)]
 fn write_all_at(file: &File, bytes: &[u8], at: u64) -> io::Result<()> {
-    std::os::unix::fs::FileExt::write_all_at(file, bytes, at)
+    cfg_select! {
+        unix => std::os::unix::fs::FileExt::write_all_at(file, bytes, at),
+        _ => positioned(file, at)?.write_all(bytes),
+    }
 }
 
-#[cfg(unix)]
 fn read_at(file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
-    std::os::unix::fs::FileExt::read_at(file, bytes, at)
+    cfg_select! {
+        unix => std::os::unix::fs::FileExt::read_at(file, bytes, at),
+        _ => io::Read::read(&mut positioned(file, at)?, bytes),
+    }
 }
 
-// Only one thread uses the file, so its position does not change in between.
+/// Only one thread uses the file, so its position stays until the next call.
 #[cfg(not(unix))]
-fn write_all_at(mut file: &File, bytes: &[u8], at: u64) -> io::Result<()> {
-    use std::io::{Seek, SeekFrom};
-    file.seek(SeekFrom::Start(at))?;
-    file.write_all(bytes)
-}
-
-#[cfg(not(unix))]
-fn read_at(mut file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
-    use std::io::{Read, Seek, SeekFrom};
-    file.seek(SeekFrom::Start(at))?;
-    file.read(bytes)
+fn positioned(mut file: &File, at: u64) -> io::Result<&File> {
+    io::Seek::seek(&mut file, io::SeekFrom::Start(at)).map(|_| file)
 }
 
 /// Returns `true` if the result of `what` can be reported together with that of `next`: both write

@@ -122,8 +122,8 @@ pub(crate) fn warn_if_ahead(report: &Recovery, date: Duration) {
     if report.revision > revision_ceiling(date) {
         crate::log::warn!(
             target: crate::log::START, node = %report.node,
-            "the revisions are ahead of the date: check the clock of this machine, and give a later \
-             `restore` the last revision with `--above`"
+            "the revisions are ahead of the date: check the clock of this machine, and give a \
+             later `restore` the last revision with `--above`"
         );
     }
 }

@@ -161,6 +161,7 @@ fn run(
 // Without a provider of cryptography there are no random numbers.
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -208,7 +209,7 @@ mod tests {
             if restored.is_ok() {
                 Directory::open(path).expect("it is complete");
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
-                assert!(matches!(again, BackupError::NotEmpty { .. }), "{again}");
+                assert_matches!(again, BackupError::NotEmpty { .. }, "{again}");
             } else {
                 interrupted += 1;
                 assert!(
@@ -216,8 +217,9 @@ mod tests {
                     "after {count} operations"
                 );
                 let again = restore(backup(), &dir, id.clone(), 0).expect_err("it has files");
-                assert!(
-                    matches!(&again, BackupError::Directory(error) if is_refused(error)),
+                assert_matches!(
+                    &again,
+                    BackupError::Directory(error) if is_refused(error),
                     "{again}"
                 );
             }

@@ -2,7 +2,7 @@
 //! never waits for them.
 //!
 //! ```text
-//! driver: orders of a turn ──▶ queue ──▶ thread dkv-<id>-disk: one after the other ──▶ reports ──▶ driver
+//! driver: orders of a turn ──▶ queue ──▶ thread dkv-<id>-disk ──▶ reports ──▶ driver
 //! ```
 //!
 //! Operations are performed and reported in order. What each one does, and what a failure means, is

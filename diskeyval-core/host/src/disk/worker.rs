@@ -58,10 +58,13 @@ impl<P: DiskBackend> DiskWorker<P> {
     fn carry_out(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         let (node, description, begin) = (&self.node, describe_disk_op(&what), self.clock.now());
         let creates_file = matches!(what, DiskOp::Create { size: 1.., .. });
-        let result = catch_unwind(AssertUnwindSafe(|| self.backend.perform(what))).unwrap_or_else(|panic| {
+        let performed = catch_unwind(AssertUnwindSafe(|| self.backend.perform(what)));
+        let result = performed.unwrap_or_else(|panic| {
             let why = panic_message(&*panic);
-            error!(target: log::DISK_WORKER, %node, why, "an operation on the disk has panicked, which is a \
-                bug");
+            error!(
+                target: log::DISK_WORKER, %node, why,
+                "an operation on the disk has panicked, which is a bug"
+            );
             Err(DiskError::Failed(format!("{description}: this program has a bug: {why}")))
         });
         let took = self.clock.now().since(begin);
@@ -75,11 +78,16 @@ impl<P: DiskBackend> DiskWorker<P> {
                 if creates_file && self.logged.as_ref() != Some(why) =>
             {
                 if *why == DiskError::Full {
-                    warn!(target: log::DISK_WORKER, %node, "the disk is full, and what follows waits for \
-                        room: {description}");
+                    warn!(
+                        target: log::DISK_WORKER, %node,
+                        "the disk is full, and what follows waits for room: {description}"
+                    );
                 } else {
-                    warn!(target: log::DISK_WORKER, %node, "too many files are open, and what follows waits \
-                        until there are fewer: {description}; {RAISE_LIMIT}");
+                    warn!(
+                        target: log::DISK_WORKER, %node,
+                        "too many files are open, and what follows waits until there are fewer: \
+                         {description}; {RAISE_LIMIT}"
+                    );
                 }
                 self.logged = Some(why.clone());
             }

@@ -57,8 +57,10 @@ impl Control {
             (None, Some(kept)) if config.discovery.is_some() || config.alone => {
                 // Some file systems have no sockets, and some systems only short paths for them.
                 let note = |error: &StartError| {
-                    info!(target: log::START, node = %config.node_id, "`diskeyval ctl` cannot reach this \
-                        node: {error}");
+                    info!(
+                        target: log::START, node = %config.node_id,
+                        "`diskeyval ctl` cannot reach this node: {error}"
+                    );
                 };
                 Ok(Control::bind_at(&Path::new(&kept.dir).join(CONTROL_SOCKET), config)
                     .inspect_err(note)

@@ -81,11 +81,21 @@ pub struct LoadArgs {
     in_flight: Vec<u16>,
 
     /// Number of repetitions of all cases
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 3,
+        value_parser = clap::value_parser!(u16).range(1..)
+    )]
     rounds: u16,
 
     /// Number of nodes in the cluster
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 3,
+        value_parser = clap::value_parser!(u8).range(1..=7)
+    )]
     nodes: u8,
 
     /// Number of keys, all of which exist before the measurement

@@ -33,7 +33,7 @@ pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Delet
         let answer = target.locate_copy(&prefix)?;
         copy = answer.strip_prefix("ok ").map(String::from);
         if copy.is_none() {
-            let why = answer.strip_prefix("refused: ").unwrap_or(&answer);
+            let why = answer.trim_prefix("refused: ");
             log::warning(&format!(
                 "this deletion has no safety copy, so it cannot be undone once it exceeds or \
                  leaves the history (`historyBytes`): {why}"

@@ -69,9 +69,8 @@ pub(super) fn report_spared(keys: Option<u64>) {
 /// Prints a value and nothing else. Every other answer goes to stderr.
 fn get_raw(target: &mut dyn Target, key: &[u8]) -> Result<(), Failure> {
     let answer = target.request(&Call::of("get", &[key])?)?;
-    let escaped = str::from_utf8(&answer)
-        .ok()
-        .and_then(|line| line.strip_prefix("value ")?.strip_suffix('\n'));
+    let escaped =
+        str::from_utf8(&answer).ok().and_then(|line| line.strip_circumfix("value ", '\n'));
     let Some(value) = escaped.and_then(text::unescape) else { return on_stderr(&answer) };
     let mut out = io::stdout();
     let end: &[u8] = if out.is_terminal() && !value.ends_with(b"\n") { b"\n" } else { b"" };
@@ -248,11 +247,13 @@ fn save(
     // A reader of text may show it at this terminal.
     let progress =
         (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
+    let has_failed_at_once = match &chunks.next {
+        // Only a list of keys can be empty.
+        Some(Ok(Piece::Answer(line))) => !is_text || !line.starts_with("ok "),
+        _ => false,
+    };
     let written = match destination {
-        // Nothing has come. Only a list of keys can be empty.
-        _ if matches!(&chunks.next, Some(Ok(Piece::Answer(line))) if !is_text || !line.starts_with("ok ")) => {
-            Ok(())
-        }
+        _ if has_failed_at_once => Ok(()),
         Destination::NewFile(path) => save_chunks(&mut chunks, path),
         Destination::Stream(mut out) => chunks.try_for_each(|chunk| {
             if chunk.is_err() && content == Content::Export {

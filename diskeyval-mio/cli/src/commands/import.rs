@@ -171,7 +171,7 @@ fn read(
         .map_err(|error| unreadable(name, &error))?;
     let mut start = Vec::new();
     input.by_ref().take(256).read_to_end(&mut start).map_err(|error| unreadable(name, &error))?;
-    let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start);
+    let start = start.trim_prefix(b"\xef\xbb\xbf");
     let dense: Vec<u8> = start.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
     let input = start.chain(input);
     let begins = |mark: &[u8]| dense.starts_with(mark);

@@ -86,7 +86,7 @@ fn clients(callers: &Value) -> String {
         let blocking = (number(&one["blockingMicros"]) > 0)
             .then(|| format!("{} by {}", millis(&one["blockingMicros"]), cell(&one["command"])));
         let [read, written] =
-            ["readBytes", "bytes"].map(|name| one[name].as_u64().map(size).unwrap_or_default());
+            ["readBytes", "bytes"].map(|name| one[name].as_u64().map_or_default(size));
         let name = if host.is_empty() { name } else { format!("{name} on {host}") };
         [kind, name, blocking.unwrap_or_default(), reads, read, writes, written, refusals, key]
     };
@@ -174,7 +174,7 @@ fn status(status: &Value) -> String {
         (Some(used), Some(quota)) => format!(" in {} of {}", size(used), size(quota)),
         _ => String::new(),
     };
-    let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
+    let level = status.get("level").map_or_default(|level| format!(", level {level}"));
     let incomplete =
         if status["keysIncomplete"] == true { " (incomplete: still loading)" } else { "" };
     let keys = count(number(&status["keys"]), "key", "keys") + incomplete;
@@ -243,7 +243,7 @@ fn is_listed_observer(replica: &Value, status: &Value) -> bool {
 fn memory(status: &Value) -> Option<String> {
     let of = |field: &str| status["memory"][field].as_u64().map(size);
     let (resident, model) = (of("residentBytes")?, size(number(&status["modelBytes"])));
-    let cgroup = of("cgroupBytes").map(|used| format!(", cgroup {used}")).unwrap_or_default();
+    let cgroup = of("cgroupBytes").map_or_default(|used| format!(", cgroup {used}"));
     Some(format!(" Memory: {resident} (model {model}{cgroup})."))
 }
 
@@ -392,9 +392,11 @@ mod tests {
 
     #[test]
     fn a_status_is_a_table_and_a_refusal_stays_as_it_is() {
-        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"health":"a leader","members":[
+        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,
+            "health":"a leader","members":[
             {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
-            {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer","matched":4,"roundTripUs":70250}]}"#;
+            {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer",
+            "matched":4,"roundTripUs":70250}]}"#;
         let expected = "a leader\n\nNODE  ROLE     VERSION  LAG  ADDRESS  TROUBLE\nn1    leader   \
                         ?        0    a:1      none\nn2    learner  ?        5    b:1      not \
                         connected; no answer\n\nAs n1 sees it: 1 key, revision 9. Round trips: n2 \
@@ -405,8 +407,10 @@ mod tests {
 
     #[test]
     fn an_observer_does_not_call_members_disconnected() {
-        let answer = br#"{"nodeId":"n9","standing":{"is":"observer"},"leader":"n1","lastApplied":9,"keys":1,"health":"degraded: why",
-            "problems":[{"kind":"discovery","text":"why"}],"discovery":{"obstacles":["why"]},"members":[
+        let answer = br#"{"nodeId":"n9","standing":{"is":"observer"},"leader":"n1",
+            "lastApplied":9,"keys":1,"health":"degraded: why",
+            "problems":[{"kind":"discovery","text":"why"}],"discovery":{"obstacles":["why"]},
+            "members":[
             {"nodeId":"n1","part":"voter","address":"a:1","linked":false,"trouble":null},
             {"nodeId":"n2","part":"voter","address":"b:1","linked":true,"trouble":null},
             {"nodeId":"n9","part":"stranger","address":"c:1","linked":true,"trouble":null}]}"#;

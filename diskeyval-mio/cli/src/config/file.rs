@@ -283,9 +283,12 @@ mod tests {
 
     #[test]
     fn no_error_names_a_type_of_rust() {
-        let full = r#"{"nodeId": "a", "peers": [{"nodeId": "b", "host": "h", "port": 1}], "persistence": {"dir": "d"},
-            "clients": [{"name": "c"}], "tlsFiles": {"cert": "c", "key": "k", "ca": "a"}, "discovery": {"names": ["h:1"]},
-            "redis": {"listen": "h:1", "tls": {}}, "secret": {"file": "f"}, "maxClockDriftPermille": 1, "leaderPriority": 1}"#;
+        let full = r#"{"nodeId": "a", "peers": [{"nodeId": "b", "host": "h", "port": 1}],
+            "persistence": {"dir": "d"},
+            "clients": [{"name": "c"}], "tlsFiles": {"cert": "c", "key": "k", "ca": "a"},
+            "discovery": {"names": ["h:1"]},
+            "redis": {"listen": "h:1", "tls": {}}, "secret": {"file": "f"},
+            "maxClockDriftPermille": 1, "leaderPriority": 1}"#;
         let full = serde_json::to_value(
             typed(serde_json::from_str(full).expect("JSON")).expect("options"),
         )

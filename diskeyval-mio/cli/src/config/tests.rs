@@ -139,7 +139,8 @@ fn a_flag_overrides_its_variable_and_those_that_it_excludes() {
 #[test]
 fn options_of_discovery_override_the_file_and_need_a_name() {
     let file = tempfile::NamedTempFile::new().expect("a file");
-    let json = r#"{"nodeId": "auto", "discovery": {"names": ["app:1"], "zone": "a", "temporary": true, "handoverMs": 4000}}"#;
+    let json = r#"{"nodeId": "auto",
+        "discovery": {"names": ["app:1"], "zone": "a", "temporary": true, "handoverMs": 4000}}"#;
     std::fs::write(&file, json).expect("a file");
     let from_file = format!("--config {}", file.path().display());
     for (options, zone, temporary, seconds) in [

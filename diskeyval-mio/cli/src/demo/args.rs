@@ -40,25 +40,50 @@ SIGINT or SIGTERM ends the run early and prints the report so far. A second Ctrl
 )]
 pub struct DemoArgs {
     /// Number of nodes (3 to 7). Three is the least that tolerates the loss of one
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(3..=7))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 3,
+        value_parser = value_parser!(u8).range(3..=7)
+    )]
     pub nodes: u8,
 
     /// Duration of the load in seconds
-    #[arg(long, value_name = "S", default_value_t = 10, value_parser = value_parser!(u32).range(1..=3600))]
+    #[arg(
+        long,
+        value_name = "S",
+        default_value_t = 10,
+        value_parser = value_parser!(u32).range(1..=3600)
+    )]
     pub(super) seconds: u32,
 
     /// Number of clients, spread over all nodes
-    #[arg(long, value_name = "N", default_value_t = 16, value_parser = value_parser!(u16).range(1..=256))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 16,
+        value_parser = value_parser!(u16).range(1..=256)
+    )]
     pub clients: u16,
 
     /// Seconds from one fault to the next, which starts only after the last one has ended; 0
     /// disables faults
-    #[arg(long, value_name = "S", default_value_t = 3, value_parser = value_parser!(u32).range(0..=3600))]
+    #[arg(
+        long,
+        value_name = "S",
+        default_value_t = 3,
+        value_parser = value_parser!(u32).range(0..=3600)
+    )]
     pub(super) disturb_every: u32,
 
     /// Duration of a fault in milliseconds. From 2000 on, calls on the affected node time out: they
     /// fail or end as unknown
-    #[arg(long, value_name = "MS", default_value_t = 1200, value_parser = value_parser!(u32).range(1..=60_000))]
+    #[arg(
+        long,
+        value_name = "MS",
+        default_value_t = 1200,
+        value_parser = value_parser!(u32).range(1..=60_000)
+    )]
     pub(super) disturb_for: u32,
 
     /// Cause no faults except SIGKILL of a random node. With `--memory`, only while all nodes are

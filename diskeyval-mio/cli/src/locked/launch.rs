@@ -4,7 +4,6 @@
 //! While the launcher is stopped, its parent installs signal handlers. So the command inherits the
 //! original dispositions, and no signal for it is lost.
 
-use std::convert::Infallible;
 use std::ffi::{CString, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
@@ -100,7 +99,7 @@ fn wait_for_parent(parent: &OsString) -> io::Result<()> {
 
 /// A Rust program ignores SIGPIPE, and the standard library would restore the default for the
 /// command.
-fn execute_ignoring_sigpipe(program: &OsString, args: &[OsString]) -> io::Result<Infallible> {
+fn execute_ignoring_sigpipe(program: &OsString, args: &[OsString]) -> io::Result<!> {
     let words = [program].into_iter().chain(args).map(|word| CString::new(word.as_bytes()));
     let words = words.collect::<Result<Vec<_>, _>>()?;
     nix::unistd::execvp(&words[0], &words).map_err(io::Error::from)

@@ -15,7 +15,7 @@ use crate::common;
 use crate::common::job::Job;
 use crate::common::*;
 
-// ---- Certificates -------------------------------------------------------------------------------------
+// ---- Certificates -------------------------------------------------------------------------------
 
 #[test]
 fn certificates_are_written_and_never_overwritten() {
@@ -64,7 +64,7 @@ fn names_that_are_none_get_no_certificate() {
     assert_eq!(fs::read_dir(&dir.0).expect("a directory").count(), 0);
 }
 
-// ---- Clusters -----------------------------------------------------------------------------------------
+// ---- Clusters -----------------------------------------------------------------------------------
 
 #[test]
 fn three_processes_are_one_store() {
@@ -322,7 +322,7 @@ fn a_crowd_of_clients_keeps_neither_the_node_nor_a_health_check_from_working() {
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
 }
 
-// ---- Members ------------------------------------------------------------------------------------------
+// ---- Members ------------------------------------------------------------------------------------
 
 #[test]
 fn one_joins_by_what_it_says_is_promoted_and_is_removed() {
@@ -413,7 +413,7 @@ fn who_has_joined_comes_back_as_what_it_was() {
     assert_eq!(n2.ends_on(Signal::TERM), Some(0));
 }
 
-// ---- The end ------------------------------------------------------------------------------------------
+// ---- The end ------------------------------------------------------------------------------------
 
 #[test]
 fn a_signal_ends_a_node_in_order() {
@@ -524,7 +524,7 @@ fn a_node_goes_on_when_stdin_ends() {
     assert_eq!(n1.ends_on(Signal::TERM), Some(0));
 }
 
-// ---- The prompt ---------------------------------------------------------------------------------------
+// ---- The prompt ---------------------------------------------------------------------------------
 
 #[cfg(target_os = "linux")]
 #[test]
@@ -566,7 +566,7 @@ fn at_a_terminal_there_is_a_prompt_and_the_terminal_is_given_back() {
     assert_eq!(tcgetattr(&theirs).expect("a terminal").local_modes, found);
 }
 
-// ---- Bad input ----------------------------------------------------------------------------------------
+// ---- Bad input ----------------------------------------------------------------------------------
 
 #[test]
 fn wrong_options_are_named_in_one_line() {

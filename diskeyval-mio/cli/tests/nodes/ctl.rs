@@ -7,6 +7,7 @@ mod lost_locks;
 #[cfg(target_os = "linux")]
 mod transparency;
 
+use std::assert_matches;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -249,10 +250,7 @@ fn a_node_without_a_directory_has_its_control_socket_elsewhere() {
     let said = diskeyval().args(["ctl", "--control", &at]).stdin(file).output().expect("it runs");
     let answers = text(&said.stdout);
     let answers: Vec<_> = answers.lines().collect();
-    assert!(
-        matches!(answers[..], [set, "value v", "absent", "bye"] if set.starts_with("ok ")),
-        "{answers:?}"
-    );
+    assert_matches!(answers[..], [set, "value v", "absent", "bye"] if set.starts_with("ok "));
     assert_eq!(said.status.code(), Some(5), "of the first that failed");
     assert_eq!(node.wait().expect("a child").code(), Some(0));
     assert!(!fs::exists(&at).expect("a directory"));

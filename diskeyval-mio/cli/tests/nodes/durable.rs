@@ -61,7 +61,7 @@ fn kill_all(nodes: [Node; 3]) {
     drop(nodes);
 }
 
-// ---- Restarts -----------------------------------------------------------------------------------------
+// ---- Restarts -----------------------------------------------------------------------------------
 
 #[test]
 fn w3_what_was_acknowledged_survives_that_all_are_killed_at_once() {
@@ -103,7 +103,7 @@ fn w3_nodes_that_are_killed_under_load_lose_no_acknowledged_write() {
     assert!(report.unknown > 0 || report.operations > 0, "{report}");
 }
 
-// ---- Watches ------------------------------------------------------------------------------------------
+// ---- Watches ------------------------------------------------------------------------------------
 
 /// Follows the changes of `k/` by `diskeyval ctl`, at whatever node answers, from one stored
 /// position to the next.
@@ -231,7 +231,7 @@ fn a_watcher_is_told_once_that_changes_are_gone() {
     assert_eq!((follower.gaps, follower.seen.len()), (1, 1), "{:?}", follower.seen);
 }
 
-// ---- Files --------------------------------------------------------------------------------------------
+// ---- Files --------------------------------------------------------------------------------------
 
 const BLOCK: usize = 4096;
 
@@ -404,7 +404,7 @@ fn a_damaged_node_of_three_is_in_its_seat_again_by_itself_and_its_files_are_stil
     assert_eq!(set_aside(&data), aside);
 }
 
-// ---- A quorum that is lost for good ----------------------------------------------------------------------
+// ---- A quorum that is lost for good -------------------------------------------------------------
 
 /// All files of a directory but the lock and the control socket, with what they hold.
 fn contents(data: &str) -> BTreeMap<String, Vec<u8>> {
@@ -570,7 +570,7 @@ fn what_is_no_directory_of_a_node_is_not_recovered() {
     fails(&["recover", "--data", dir.path()], 1, ["no file of a node", "check the path"]);
 }
 
-// ---- Directories --------------------------------------------------------------------------------------
+// ---- Directories --------------------------------------------------------------------------------
 
 #[test]
 fn the_directory_of_another_node_is_refused_by_both_names() {
@@ -593,7 +593,7 @@ fn the_directory_of_another_node_is_refused_by_both_names() {
     assert_eq!(value(&mut node, "k"), "value v");
 }
 
-// ---- A full disk --------------------------------------------------------------------------------------
+// ---- A full disk --------------------------------------------------------------------------------
 
 #[test]
 fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
@@ -653,7 +653,7 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
     drop(nodes);
 }
 
-// ---- Removed files ------------------------------------------------------------------------------------
+// ---- Removed files ------------------------------------------------------------------------------
 
 /// The scrub of a small store rests for a minute after its first pass, and the node has to notice a
 /// removal meanwhile.

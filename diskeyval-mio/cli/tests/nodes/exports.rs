@@ -71,9 +71,9 @@ const DAY: u64 = 86_400;
 
 /// Any bytes, with many of those that mean something to JSON, to a line or to an escape.
 fn bytes() -> impl Strategy<Value = Vec<u8>> {
-    let special = select(
-        &["\\", "\\x", "41", "\"", " ", "\n", "\r", "\0", "#", "--", "ü", "\u{feff}", "\u{2028}"][..],
-    );
+    const SPECIAL: &[&str] =
+        &["\\", "\\x", "41", "\"", " ", "\n", "\r", "\0", "#", "--", "ü", "\u{feff}", "\u{2028}"];
+    let special = select(SPECIAL);
     vec(prop_oneof![4 => special.prop_map(Vec::from), 1 => vec(any::<u8>(), 0..3)], 0..6)
         .prop_map(|parts| parts.concat())
 }
@@ -83,17 +83,22 @@ fn every_key_survives_export_and_import() {
     let (from, to) = (Store::start(), Store::start());
     // Redis clients can give a TTL beyond ten years.
     let write = (0..3, 0..3, [bytes(), bytes(), bytes()], proptest::option::of(0..40_000_u64));
-    proptest!(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() }, |(writes in vec(write, 0..40))| {
+    let config = ProptestConfig { cases: 48, failure_persistence: None, ..Default::default() };
+    let quoted = |bytes: &[u8]| {
+        format!("\"{}\"", bytes.iter().map(|byte| format!("\\x{byte:02x}")).collect::<String>())
+    };
+    proptest!(config, |(writes in vec(write, 0..40))| {
         let mut stream = connect(from.redis).expect("the port");
         let mut redis = |request: String| ask(&mut stream, &request).expect("a reply");
         assert_eq!(redis("SET plain text".into()), "+OK");
         for (kind, database, [key, field, value], days) in writes {
-            let quoted = |bytes: &Vec<u8>| format!("\"{}\"", bytes.iter().map(|byte| format!("\\x{byte:02x}")).collect::<String>());
             redis(format!("SELECT {database}"));
             match kind {
                 0 => drop(from.node.set(key.clone(), value).expect("a write")),
                 1 => drop(redis(format!("SET {} {}", quoted(&key), quoted(&value)))),
-                _ => drop(redis(format!("HSET {} {} {}", quoted(&key), quoted(&field), quoted(&value)))),
+                _ => {
+                    redis(format!("HSET {} {} {}", quoted(&key), quoted(&field), quoted(&value)));
+                }
             }
             if let Some(days) = days {
                 redis(format!("EXPIRE {} {}", quoted(&key), days * DAY + DAY / 2));

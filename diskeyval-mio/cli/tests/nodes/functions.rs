@@ -1,6 +1,7 @@
 //! What is of this adapter alone, functions that a node calls first of all, and what compiles. What
 //! the async adapter has as well is tested by the suite.
 
+use std::assert_matches;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
@@ -245,7 +246,7 @@ macro_rules! json_and_counters {
         let node = $node;
         let numbers = node.typed_json::<i64>();
         let mut watcher = $wait(numbers.watch(KeyRange::one("a")))?;
-        assert!(matches!($wait(node.add("a", 5))?, diskeyval_mio::Added::Value { value: 5, .. }));
+        assert_matches!($wait(node.add("a", 5))?, diskeyval_mio::Added::Value { value: 5, .. });
         let Some(WatchEvent::Update(update)) = $wait(watcher.next_timeout(AGES)) else {
             panic!("an update")
         };
@@ -261,7 +262,7 @@ macro_rules! json_and_counters {
         assert_eq!([$wait(node.counter("b"))?, $wait(node.counter("none"))?], [-2, 0]);
         assert_eq!($wait(numbers.scan(KeyRange::all(), Read::Local))?.pairs.remove(0).1?.value, 6);
         $wait(node.set("a", "text"))?;
-        assert!(matches!($wait(node.counter("a")), Err(Error::Refused(Refusal::Codec { .. }))));
+        assert_matches!($wait(node.counter("a")), Err(Error::Refused(Refusal::Codec { .. })));
     }};
 }
 

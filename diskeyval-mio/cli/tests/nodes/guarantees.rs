@@ -1,6 +1,7 @@
 //! Guarantees that have to hold on real nodes beside other work: long queues, other threads, a full
 //! store.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::thread;
@@ -81,7 +82,7 @@ fn a_full_store_elects_a_job_and_moves_a_key_and_a_full_reserve_is_an_error() ->
     let cluster = cluster(Some(32 << 10));
     let node = cluster.node(1);
     let full = (0..1000).find_map(|job| node.set(format!("waiting/{job}"), vec![0; 100]).err());
-    assert!(matches!(full, Some(Error::Refused(Refusal::OutOfMemory { .. }))), "{full:?}");
+    assert_matches!(full, Some(Error::Refused(Refusal::OutOfMemory { .. })));
     let _elected = node.campaign("cleanup", PATIENCE).next().expect("the node runs")?;
     node.transaction(|tx| {
         let job = tx.get("waiting/10")?.expect("a job");
@@ -94,10 +95,7 @@ fn a_full_store_elects_a_job_and_moves_a_key_and_a_full_reserve_is_an_error() ->
         (0..100).map_while(|name| node.lock(format!("{name}"), PATIENCE).ok()).collect();
     let elected =
         node.with_timeout(Duration::from_millis(500)).campaign("another", PATIENCE).next();
-    assert!(
-        matches!(elected, Some(Err(Error::Refused(Refusal::OutOfMemory { .. })))),
-        "{elected:?}"
-    );
+    assert_matches!(elected, Some(Err(Error::Refused(Refusal::OutOfMemory { .. }))));
     Ok(())
 }
 

@@ -1,6 +1,7 @@
 //! A node in the process of a program: how its end is reported, and what the program's log and
 //! forks do to it. For both adapters.
 
+use std::assert_matches;
 use std::io::{self, Read as _, Write};
 use std::net::TcpStream;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -132,21 +133,28 @@ macro_rules! tests {
             fn a_panic_of_the_engine_is_an_error_of_ended_campaign_and_register() {
                 let cluster = $wait(Cluster::dev_with(1, patient)).expect("a cluster");
                 let node = cluster.node(0);
-                let fault = fault_after(node, || assert!(halted($wait(node.get(key_that_panics()))).is_some()));
-                assert!(matches!(&fault, Some(Fault::Crashed { why }) if why.contains("in the engine")), "{fault:?}");
+                let fault = fault_after(node, || {
+                    assert!(halted($wait(node.get(key_that_panics()))).is_some())
+                });
+                assert_matches!(
+                    &fault,
+                    Some(Fault::Crashed { why }) if why.contains("in the engine")
+                );
             }
 
             #[test]
             fn so_is_a_disk_error() {
                 in_own_process(|| {
                     let dir = Scratch::new();
-                    let cluster = $wait(Cluster::dev_with(1, |config| patient(config).persist(dir.path())))?;
+                    let cluster =
+                        $wait(Cluster::dev_with(1, |config| patient(config).persist(dir.path())))?;
                     signal_hook::flag::register(SIGXFSZ, Arc::default())?;
                     let fault = fault_after(cluster.node(0), || {
-                        setrlimit(Resource::Fsize, Rlimit { current: Some(0), maximum: None }).expect("a limit");
+                        setrlimit(Resource::Fsize, Rlimit { current: Some(0), maximum: None })
+                            .expect("a limit");
                         assert!($wait(cluster.node(0).set("k", "v")).is_err());
                     });
-                    assert!(matches!(fault, Some(Fault::Storage(StorageFault::Failed { .. }))), "{fault:?}");
+                    assert_matches!(fault, Some(Fault::Storage(StorageFault::Failed { .. })));
                     Ok(())
                 });
             }
@@ -161,19 +169,29 @@ macro_rules! tests {
             fn nodes_and_their_ports_outlive_a_log_that_panics() {
                 in_own_process(|| {
                     PANICS.store(true, SeqCst);
-                    tracing_subscriber::fmt().with_max_level(tracing::Level::TRACE).with_writer(|| Log).init();
+                    tracing_subscriber::fmt()
+                        .with_max_level(tracing::Level::TRACE)
+                        .with_writer(|| Log)
+                        .init();
                     let with_port = |mut config: Config| {
                         config.redis = Some(Redis::listen("127.0.0.1", 0).expect("an address"));
                         patient(config)
                     };
                     let cluster = $wait(Cluster::dev_with(3, with_port))?;
                     $wait(cluster.node(0).set("k", "v"))?;
-                    until("another node leads", || $wait(cluster.node(0).transfer_leadership(None, PATIENCE)).is_ok());
-                    let mut redis = TcpStream::connect(cluster.node(0).redis_addr().expect("a port"))?;
+                    until("another node leads", || {
+                        $wait(cluster.node(0).transfer_leadership(None, PATIENCE)).is_ok()
+                    });
+                    let mut redis =
+                        TcpStream::connect(cluster.node(0).redis_addr().expect("a port"))?;
                     let (mut replies, before) = ([0; 12], LINES_BEGUN.load(SeqCst));
                     redis.write_all(b"FLUSHALL\r\nPING\r\n")?;
                     redis.read_exact(&mut replies)?;
-                    assert!(&replies == b"+OK\r\n+PONG\r\n" && before > 0 && LINES_BEGUN.load(SeqCst) > before);
+                    assert!(
+                        &replies == b"+OK\r\n+PONG\r\n"
+                            && before > 0
+                            && LINES_BEGUN.load(SeqCst) > before
+                    );
                     for node in cluster.nodes() {
                         $wait(node.set("k", "v"))?;
                     }
@@ -199,25 +217,37 @@ macro_rules! tests {
                     _ = $wait(node.transfer_leadership(None, Duration::from_secs(1)));
                     for node in [node, other] {
                         let soon = node.with_timeout(Duration::from_millis(100));
-                        until("it is blocked", || matches!($wait(soon.get("k")), Err(Error::Refused(Refusal::Blocked { .. }))));
+                        until("it is blocked", || {
+                            matches!(
+                                $wait(soon.get("k")),
+                                Err(Error::Refused(Refusal::Blocked { .. }))
+                            )
+                        });
                     }
                     let mut patient = node.submit_get("k", Read::Linearizable);
                     let error = $wait(soon.set("k", "refused")).expect_err("nothing runs");
-                    assert!(error.is_retryable() && error.to_string().contains("`tracing` subscriber"), "{error}");
+                    assert!(
+                        error.is_retryable() && error.to_string().contains("`tracing` subscriber"),
+                        "{error}"
+                    );
                     assert!(patient.try_take().is_none(), "its time is not up");
                     drop(blocking);
 
                     assert!($wait(patient.wait_timeout(PATIENCE)).expect("an answer")?.is_some());
                     $wait(node.set("k", "new"))?;
                     let event = $wait(watcher.next_timeout(PATIENCE));
-                    assert!(matches!(event, Some(WatchEvent::Update(update)) if update.value == Some("new".into())));
+                    assert_matches!(
+                        event,
+                        Some(WatchEvent::Update(update)) if update.value == Some("new".into())
+                    );
 
                     let blocking = OPEN.write();
                     until("another node leads", || {
                         _ = $wait(node.transfer_leadership(None, Duration::from_secs(1)));
                         matches!($wait(soon.get("k")), Err(Error::Refused(Refusal::Blocked { .. })))
                     });
-                    let error = diskeyval_host::command::Operate::quit(node).expect_err("`shutdown` does not hang");
+                    let error = diskeyval_host::command::Operate::quit(node)
+                        .expect_err("`shutdown` does not hang");
                     assert!(error.to_string().contains("`tracing` subscriber"), "{error}");
                     $wait(node.end());
                     drop(blocking);
@@ -230,10 +260,13 @@ macro_rules! tests {
                 in_own_process(|| {
                     let dir = Scratch::new();
                     let socket = dir.file("control.sock");
-                    let cluster = $wait(Cluster::dev_with(1, |config| patient(config).control(&socket)))?;
-                    let (node, client) = (cluster.node(0), $wait(cluster.client())?.with_timeout(PATIENCE));
+                    let cluster =
+                        $wait(Cluster::dev_with(1, |config| patient(config).control(&socket)))?;
+                    let (node, client) =
+                        (cluster.node(0), $wait(cluster.client())?.with_timeout(PATIENCE));
                     let mut lock = Some($wait(node.lock("job", TTL))?);
-                    let (mut watcher, mut mirror) = ($wait(node.watch(KeyRange::one("k")))?, $wait(node.mirror("k"))?);
+                    let (mut watcher, mut mirror) =
+                        ($wait(node.watch(KeyRange::one("k")))?, $wait(node.mirror("k"))?);
                     let mut events = node.events()?;
                     assert!($wait(watcher.next_timeout(Duration::ZERO)).is_none());
                     // From now on, the thread of the caller answers such reads.
@@ -260,7 +293,10 @@ macro_rules! tests {
                     });
                     assert!(run(&["ctl", "--data", dir.path(), "set", "k", "v"]).status.success());
                     assert!($wait(watcher.next_timeout(PATIENCE)).is_some());
-                    assert!($wait(client.try_lock("job", TTL))?.is_none() && !lock.expect("held").is_lost());
+                    assert!(
+                        $wait(client.try_lock("job", TTL))?.is_none()
+                            && !lock.expect("held").is_lost()
+                    );
                     Ok(())
                 });
             }

@@ -1,5 +1,6 @@
 //! How a cluster starts with the default options, at first and after a loss of volumes.
 
+use std::assert_matches;
 use std::fs;
 use std::process::{Output, Stdio};
 use std::time::Duration;
@@ -309,7 +310,7 @@ fn a_node_of_a_cluster_needs_a_directory_or_temporary() {
     };
     let unset = from(("DISKEYVAL_DATA", ""));
     let refused = diskeyval_mio::Node::start(unset.clone());
-    assert!(matches!(refused, Err(StartError::Config(ConfigError::NoDirectory))), "{refused:?}");
+    assert_matches!(refused, Err(StartError::Config(ConfigError::NoDirectory)));
     let in_code = Config::new("n1").expect("a name").secret_file(&secret);
     for config in [
         from(("DISKEYVAL_TEMPORARY", "true")),

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::common::{run, text, until};
 
-// ---- The tests ----------------------------------------------------------------------------------------
+// ---- The tests ----------------------------------------------------------------------------------
 
 #[test]
 fn every_option_of_the_configuration_is_in_a_table() {
@@ -247,7 +247,7 @@ fn commands_in_the_manual_have_options_that_exist() {
     assert_eq!(wrong, [""; 0], "options that the command does not have");
 }
 
-// ---- What there is ------------------------------------------------------------------------------------
+// ---- What there is ------------------------------------------------------------------------------
 
 /// A subcommand, as `bench load`; that without a name has the options that all of them take.
 struct Subcommand {
@@ -367,7 +367,7 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     files.filter(|path| !path.ends_with("tests.rs")).collect()
 }
 
-// ---- What the manual says -----------------------------------------------------------------------------
+// ---- What the manual says -----------------------------------------------------------------------
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")

@@ -248,7 +248,8 @@ fn changes_at_a_client_reports_the_updates_or_fails() {
         let done = dev
             .command("client", &["--timeout-ms", "200", "changes", "k", position, seconds])
             .output();
-        assert!(done.is_ok_and(|done| !done.status.success() && !text(&done.stdout).contains("updates")));
+        let done = done.expect("it runs");
+        assert!(!done.status.success() && !text(&done.stdout).contains("updates"));
     }
 }
 

@@ -131,7 +131,7 @@ struct Cursor(Vec<(Bytes, Bytes)>);
 impl Cursor {
     /// Reads the next few keys. Returns `false` at the end of the feed.
     fn advance(&mut self, client: &Client, read: Read) -> bool {
-        let last = self.0.last().map(|(key, _)| key.clone()).unwrap_or_default();
+        let last = self.0.last().map_or_default(|(key, _)| key.clone());
         let Ok(page) = client.scan(Scan::from(KeyRange::feed("feed/").after(last)).limit(7), read)
         else {
             return true;

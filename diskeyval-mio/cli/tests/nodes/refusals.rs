@@ -1,6 +1,7 @@
 //! A node refuses to start with options that would lose or leak data, and starts with those that
 //! only resemble them.
 
+use std::assert_matches;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -90,7 +91,7 @@ fn alone_is_refused_beside_a_cluster() {
     let error = error_of_programs(
         alone_with("DISKEYVAL_DISCOVER", "127.0.0.1:1").persist(&dir.file("data")),
     );
-    assert!(matches!(error, ConfigError::AloneInCluster { .. }), "{error}");
+    assert_matches!(error, ConfigError::AloneInCluster { .. }, "{error}");
     assert!(!dir.0.join("data").exists());
 
     starts(
@@ -158,8 +159,9 @@ fn a_new_directory_has_no_quotation_marks_and_no_tilde() {
         [("~/data", "give the whole path"), ("\"data\"", "remove the quotation marks")]
     {
         let error = error_of_programs(alone_with("DISKEYVAL_DATA", path));
-        assert!(
-            matches!(&error, ConfigError::BadDirectory { why } if why.contains(remedy)),
+        assert_matches!(
+            &error,
+            ConfigError::BadDirectory { why } if why.contains(remedy),
             "{error}"
         );
     }
@@ -267,9 +269,9 @@ fn an_empty_prefix_is_refused() {
     };
     file(r#"{"name": "web", "prefix": ""}"#).expect("a file");
     is_refused(&dir, "--config node.json --data data", &["clients", "leave `prefix` out"]);
-    assert!(matches!("*=".parse::<ClientAccess>(), Err(ConfigError::EmptyPrefix { .. })));
+    assert_matches!("*=".parse::<ClientAccess>(), Err(ConfigError::EmptyPrefix { .. }));
     let variables = [("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_ALLOW_CLIENT", "web=")];
-    assert!(matches!(Config::from_variables(variables), Err(ConfigError::BadVariable { .. })));
+    assert_matches!(Config::from_variables(variables), Err(ConfigError::BadVariable { .. }));
 
     file(r#"{"name": "web"}, {"name": "jobs", "prefix": "app/"}"#).expect("a file");
     starts(&dir, "--config node.json --allow-client admin --allow-reader *=public/");

@@ -1,5 +1,6 @@
 //! Calls that return an error where they cannot know the right answer, in both adapters.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
@@ -44,7 +45,8 @@ macro_rules! tests {
                 })?;
                 let start = |number: usize| {
                     let (listener, config) = &members[number];
-                    let node = Node::start_on(listener.try_clone().expect("a socket"), config.clone());
+                    let node =
+                        Node::start_on(listener.try_clone().expect("a socket"), config.clone());
                     $wait(node).expect("it starts").with_timeout(PATIENCE)
                 };
                 let first = [0, 1].map(start);
@@ -63,7 +65,10 @@ macro_rules! tests {
                 ];
                 for error in errors {
                     let error = error.expect("no answer without the key");
-                    assert!(error.is_retryable() && error.to_string().contains("incomplete"), "{error}");
+                    assert!(
+                        error.is_retryable() && error.to_string().contains("incomplete"),
+                        "{error}"
+                    );
                 }
                 assert!($wait(soon.backup(Read::Local)).is_err());
 
@@ -72,7 +77,10 @@ macro_rules! tests {
                 assert!($wait(waiting.wait_timeout(PATIENCE)).expect("an answer")?.is_some());
                 $wait(other.end());
                 assert!($wait(soon.get("blocked/eve")).is_err(), "there is no majority");
-                assert_eq!(($wait(node.view())?.len(), $wait(node.get_with("none", Read::Local))?), (1, None));
+                assert_eq!(
+                    ($wait(node.view())?.len(), $wait(node.get_with("none", Read::Local))?),
+                    (1, None)
+                );
                 $wait(node.end());
                 Ok(())
             }
@@ -84,7 +92,10 @@ macro_rules! tests {
                 $wait(client.set_with("session", "ada", HOUR))?;
                 for view in [$wait(client.view()), $wait(client.view_with(Read::Linearizable))] {
                     let error = view.expect_err("it would say that no key expires");
-                    assert!(!error.is_retryable() && error.to_string().contains("`scan`"), "{error}");
+                    assert!(
+                        !error.is_retryable() && error.to_string().contains("`scan`"),
+                        "{error}"
+                    );
                 }
                 assert_eq!($wait(client.scan(KeyRange::all(), Read::Local))?.count, 1);
                 assert!($wait(cluster.node(0).view())?.expires_in(b"session").is_some());
@@ -95,21 +106,42 @@ macro_rules! tests {
             fn a_value_without_a_fixed_order_is_refused_and_never_looks_changed() -> Outcome {
                 let cluster = cluster();
                 let node = cluster.node(0);
-                let (set, map) = (|| pairs().collect::<HashSet<_>>(), || pairs().collect::<HashMap<_, _>>());
+                let (set, map) =
+                    (|| pairs().collect::<HashSet<_>>(), || pairs().collect::<HashMap<_, _>>());
                 // Each handle is new, and has read nothing.
                 $wait(node.typed_json().set("k", &set()))?;
-                assert!(is_codec($wait(node.typed_json().compare_and_set("k", Some(&set()), &set()))));
+                assert!(is_codec($wait(node.typed_json().compare_and_set(
+                    "k",
+                    Some(&set()),
+                    &set()
+                ))));
                 assert!(is_codec($wait(node.typed_json().compare_and_delete("k", &set()))));
                 $wait(node.typed_postcard().set("k", &map()))?;
-                assert!(is_codec($wait(node.typed_postcard().compare_and_set("k", Some(&map()), &map()))));
+                assert!(is_codec($wait(node.typed_postcard().compare_and_set(
+                    "k",
+                    Some(&map()),
+                    &map()
+                ))));
                 assert!(is_codec(node.typed_json().expect_value(&map())));
 
-                assert!(!$wait(node.typed_postcard().compare_and_delete("k", &HashMap::<String, u32>::new()))?.swapped());
+                assert!(
+                    !$wait(
+                        node.typed_postcard()
+                            .compare_and_delete("k", &HashMap::<String, u32>::new())
+                    )?
+                    .swapped()
+                );
                 $wait(node.typed_json().set("k", &map()))?;
-                assert!($wait(node.typed_json().compare_and_set("k", Some(&map()), &map()))?.swapped());
-                let (sorted, lists) = (pairs().collect::<BTreeMap<_, _>>(), node.typed_json::<Vec<u8>>());
+                assert!(
+                    $wait(node.typed_json().compare_and_set("k", Some(&map()), &map()))?.swapped()
+                );
+                let (sorted, lists) =
+                    (pairs().collect::<BTreeMap<_, _>>(), node.typed_json::<Vec<u8>>());
                 $wait(node.typed_json().set("k", &sorted))?;
-                assert!($wait(node.batch(Op::check("k", node.typed_json().expect_value(&sorted)?)))?.applied);
+                assert!(
+                    $wait(node.batch(Op::check("k", node.typed_json().expect_value(&sorted)?)))?
+                        .applied
+                );
                 $wait(lists.set("k", &vec![1, 2]))?;
                 assert!(!$wait(lists.compare_and_set("k", Some(&vec![2, 1]), &vec![]))?.swapped());
                 Ok(())
@@ -118,21 +150,26 @@ macro_rules! tests {
             #[test]
             fn a_refused_get_and_expire_leaves_the_ttl() -> Outcome {
                 let cluster = cluster();
-                let (node, client) = (cluster.node(0), $wait(cluster.client())?.with_timeout(PATIENCE));
+                let (node, client) =
+                    (cluster.node(0), $wait(cluster.client())?.with_timeout(PATIENCE));
                 let expires = || $wait(node.view()).map(|view| view.expires_in(b"k").is_some());
                 for numbers in [node.typed_json::<u64>(), client.typed_json()] {
                     assert_eq!($wait(numbers.get_and_expire("none", HOUR)), Ok(None));
                     $wait(node.set("k", "of another version"))?;
                     assert!(is_codec($wait(numbers.get_and_expire("k", HOUR))) && !expires()?);
                     $wait(node.set("k", "7"))?;
-                    assert_eq!(($wait(numbers.get_and_expire("k", HOUR))?, expires()?), (Some(7), true));
+                    assert_eq!(
+                        ($wait(numbers.get_and_expire("k", HOUR))?, expires()?),
+                        (Some(7), true)
+                    );
                 }
                 Ok(())
             }
 
             #[test]
             fn a_value_that_becomes_unreadable_during_get_and_expire_is_no_refusal() -> Outcome {
-                thread_local!(static NODE: std::cell::Cell<Option<Node>> = const { std::cell::Cell::new(None) });
+                use std::cell::Cell;
+                thread_local!(static NODE: Cell<Option<Node>> = const { Cell::new(None) });
                 /// Overwrites its key while it is first read.
                 #[derive(Debug, serde::Deserialize)]
                 #[serde(from = "u64")]
@@ -147,17 +184,23 @@ macro_rules! tests {
                 let cluster = cluster();
                 $wait(cluster.node(0).set("k", "7"))?;
                 NODE.set(Some(cluster.node(0).clone()));
-                let found = $wait(cluster.node(0).typed_json::<Overwritten>().get_and_expire("k", HOUR));
-                assert!(matches!(found, Err(Error::Unknown(Doubt::NoResult { .. }))), "{found:?}");
+                let found =
+                    $wait(cluster.node(0).typed_json::<Overwritten>().get_and_expire("k", HOUR));
+                assert_matches!(found, Err(Error::Unknown(Doubt::NoResult { .. })));
                 Ok(())
             }
 
             #[test]
             #[deny(unfulfilled_lint_expectations)]
-            #[expect(unused_must_use, reason = "this file compiles only while the first batch gets its warning")]
+            #[expect(
+                unused_must_use,
+                reason = "this file compiles only while the first batch gets its warning"
+            )]
             fn a_batch_that_did_not_apply_cannot_be_dropped_in_silence() -> Outcome {
                 let cluster = cluster();
-                let sign_up = || $wait(cluster.node(0).batch(Op::set("name/ada", "7").only_if(Expect::Absent)));
+                let sign_up = || {
+                    $wait(cluster.node(0).batch(Op::set("name/ada", "7").only_if(Expect::Absent)))
+                };
                 sign_up()?;
                 assert!(!sign_up()?.applied);
                 Ok(())

@@ -104,7 +104,8 @@ fn a_ca_is_replaced_in_three_steps_and_every_write_is_acknowledged() {
         "50000",
     ];
     // And files are looked at when that is asked for.
-    let seldom = r#"{"nodeId": "n1", "tlsFiles": {"cert": "", "key": "", "ca": "", "lookEveryMs": 3600000}}"#;
+    let seldom = r#"{"nodeId": "n1",
+        "tlsFiles": {"cert": "", "key": "", "ca": "", "lookEveryMs": 3600000}}"#;
     put(&old, "node.json", seldom.as_bytes());
     let config = old.0.join("node.json");
     calm.extend(["--config", config.to_str().expect("text")]);

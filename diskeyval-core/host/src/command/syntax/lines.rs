@@ -46,9 +46,12 @@ fn read_json_list(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
     let bytes = |word: &String| {
         text::printed(word).filter(|_| origin == Origin::Ctl || !text::has_escape(word))
     };
-    let words: Vec<Vec<u8>> = strings.iter().map(bytes).collect::<Option<_>>().ok_or_else(|| {
-        r"a string has `\x`, which may be text or an escape: give it as an argument, in a plain line, or as `hex` of `batch`".to_owned()
-    })?;
+    let words: Vec<Vec<u8>> =
+        strings.iter().map(bytes).collect::<Option<_>>().ok_or_else(|| {
+            "a string has `\\x`, which may be text or an escape: give it as an argument, in a \
+             plain line, or as `hex` of `batch`"
+                .to_owned()
+        })?;
     read_list(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())
 }
 
@@ -57,9 +60,9 @@ fn words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 fn content(line: &[u8]) -> Option<&[u8]> {
-    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    let line = line.trim_suffix(b"\r");
     // Files that were saved on Windows begin with a byte order mark, and may have been joined.
-    let line = skip_blanks(line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line));
+    let line = skip_blanks(line.trim_prefix(b"\xef\xbb\xbf"));
     (!matches!(line, [] | [b'#', ..])).then_some(line)
 }
 

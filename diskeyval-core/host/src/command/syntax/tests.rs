@@ -85,7 +85,7 @@ fn every_row_has_help_that_fits_and_changes_nothing() {
 /// Returns the line for a node.
 fn sent(words: &[&str]) -> String {
     match Call::of_words(&words.iter().map(|word| word.as_bytes()).collect::<Vec<_>>()) {
-        Ok(call) => String::from_utf8_lossy(&call.line()).into_owned(),
+        Ok(call) => String::from_utf8_lossy_owned(call.line()),
         Err(_) => "wrong".into(),
     }
 }

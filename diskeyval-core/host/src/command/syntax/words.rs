@@ -61,7 +61,7 @@ pub(in crate::command) fn read_list(words: &[&[u8]]) -> Result<Arguments, Mistak
 pub(in crate::command) fn read_words(words: &[&[u8]]) -> Result<Arguments, Mistake> {
     let mut words = words.to_vec();
     // The script has the line ends of Windows.
-    words.last_mut().into_iter().for_each(|last| *last = last.strip_suffix(b"\r").unwrap_or(last));
+    words.last_mut().into_iter().for_each(|last| *last = last.trim_suffix(b"\r"));
     match words[..] {
         [] => Err(no_command(b"").into()),
         [name, ..] if name == b"quoted" || name.iter().any(is_blank) => as_line(&words),

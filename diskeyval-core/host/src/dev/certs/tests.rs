@@ -1,5 +1,6 @@
 //! Checks certificates and files as other programs read them.
 
+use std::assert_matches;
 use std::fs;
 
 use diskeyval_proto::identity::of_certificate;
@@ -79,7 +80,7 @@ fn a_client_certificate_names_no_node() {
     assert_eq!(extended_usages(&issued.cert_pem), [CLIENT_AUTH]);
     assert!(policy(&ca, &issued, "backup").is_err());
     for bad in ["", "a/b", "a b", &"x".repeat(64)] {
-        assert!(matches!(ca.issue_client(bad), Err(CertsError::BadName { .. })), "{bad:?}");
+        assert_matches!(ca.issue_client(bad), Err(CertsError::BadName { .. }), "{bad:?}");
     }
 }
 
@@ -104,10 +105,7 @@ fn the_subject_of_a_ca_with_a_long_name_has_64_characters() {
     let ca = Authority::new(&"é".repeat(MAX_CA_NAME)).expect("a CA");
     let subject = parsed(ca.cert_pem()).tbs_certificate().subject().to_string();
     assert_eq!(subject.chars().count(), "CN=".len() + MAX_CA_NAME, "{subject}");
-    assert!(matches!(
-        Authority::new(&"é".repeat(MAX_CA_NAME + 1)),
-        Err(CertsError::BadName { .. })
-    ));
+    assert_matches!(Authority::new(&"é".repeat(MAX_CA_NAME + 1)), Err(CertsError::BadName { .. }));
 }
 
 #[test]
@@ -233,10 +231,7 @@ fn existing_files_are_not_overwritten_and_no_partial_set_is_written() {
         let dir = tempdir().expect("a directory");
         fs::write(dir.path().join(existing), "mine").expect("a file");
         let error = write_new(dir.path(), &[id("a"), id("b")], &[]).expect_err("it is there");
-        assert!(
-            matches!(&error, CertsError::Exists { path } if path.ends_with(existing)),
-            "{error}"
-        );
+        assert_matches!(&error, CertsError::Exists { path } if path.ends_with(existing), "{error}");
         assert!(error.to_string().contains("move it away"));
         assert_eq!(read(&dir, existing), "mine");
         assert_eq!(fs::read_dir(&dir).expect("a directory").count(), 1);
@@ -251,8 +246,9 @@ fn half_a_ca_is_an_error() {
         let gone = if kept == "ca.pem" { "ca-key.pem" } else { "ca.pem" };
         fs::remove_file(dir.path().join(gone)).expect("a file");
         let error = write_new(dir.path(), &[id("a")], &[]).expect_err("half a CA");
-        assert!(
-            matches!(&error, CertsError::HalfAuthority { missing, .. } if missing.ends_with(gone))
+        assert_matches!(
+            &error,
+            CertsError::HalfAuthority { missing, .. } if missing.ends_with(gone)
         );
         assert_eq!(fs::read_dir(&dir).expect("a directory").count(), 1);
     }
@@ -283,7 +279,7 @@ fn keys_are_not_shown() {
         assert!(!shown.contains("PRIVATE"), "{shown}");
     }
     for bad in ["", " ", &"x".repeat(65)] {
-        assert!(matches!(Authority::new(bad), Err(CertsError::BadName { .. })), "{bad:?}");
+        assert_matches!(Authority::new(bad), Err(CertsError::BadName { .. }), "{bad:?}");
     }
 }
 
@@ -305,8 +301,9 @@ fn host_names_are_verified_by_clients_and_do_not_change_the_identity() {
         ["n1", "a.example.com", "10.0.0.4", "::1"].into_iter().all(is_for) && !is_for("10.0.0.5")
     );
     for host in ["", "a b", "example.com:6379"] {
-        assert!(
-            matches!(ca.issue_node_for_hosts(&id, &[host.into()]), Err(CertsError::BadHost { .. })),
+        assert_matches!(
+            ca.issue_node_for_hosts(&id, &[host.into()]),
+            Err(CertsError::BadHost { .. }),
             "{host}"
         );
     }

@@ -1,5 +1,6 @@
 //! Carries out disk operations in real directories.
 
+use std::assert_matches;
 use std::fs;
 use std::thread;
 
@@ -69,7 +70,7 @@ fn skipped(why: &str) {
     let _ = writeln!(io::stderr(), "SKIPPED: {why}");
 }
 
-// ---- Operations ---------------------------------------------------------------------------------------
+// ---- Operations ---------------------------------------------------------------------------------
 
 #[test]
 fn written_data_is_read_by_the_next_process() {
@@ -255,8 +256,9 @@ fn a_quarantined_file_has_a_new_name_and_the_same_content() {
     assert_eq!(FileName::parse(name), None);
     assert_eq!(fs::read(dir.0.path().join(name)).expect("a file"), b"abc");
     assert_eq!(files.perform(create(SEGMENT, 1)), DONE);
-    assert!(
-        matches!(files.perform(aside), Err(DiskError::Failed(_))),
+    assert_matches!(
+        files.perform(aside),
+        Err(DiskError::Failed(_)),
         "nothing that was kept is overwritten"
     );
     assert_eq!(fs::read(dir.0.path().join(name)).expect("a file"), b"abc");
@@ -325,7 +327,7 @@ fn the_files_for_the_next_writes_stay_open() {
     assert!(files.open_files() <= MIN_OPEN);
 }
 
-// ---- Directories --------------------------------------------------------------------------------------
+// ---- Directories --------------------------------------------------------------------------------
 
 #[test]
 fn a_directory_is_created_with_its_parents() {
@@ -367,13 +369,13 @@ fn a_directory_stays_locked_without_its_lock_file() {
     let _shared = held.shared().clone();
     fs::remove_file(dir.0.path().join("lock")).expect("a file");
     let refused = Directory::open(dir.text()).expect_err("in use");
-    assert!(matches!(refused, StartError::DirectoryInUse { holder: None, .. }), "{refused:?}");
+    assert_matches!(refused, StartError::DirectoryInUse { holder: None, .. });
 
     let mut files = Files::new(held);
     files.perform(DiskOp::Create { file: SEGMENT, size: 8 }).expect("room");
     let as_older_release =
         File::open(dir.0.path().join("lock")).expect("it is restored").try_lock();
-    assert!(matches!(as_older_release, Err(fs::TryLockError::WouldBlock)));
+    assert_matches!(as_older_release, Err(fs::TryLockError::WouldBlock));
     drop(files);
     Directory::open(dir.text()).expect("free again");
 }
@@ -428,7 +430,7 @@ fn an_error_names_a_file_in_place_of_the_directory() {
     fs::write(&file, "no directory").expect("a file");
     for path in [file.clone(), file.join("below")] {
         let refused = Directory::open(path.to_str().expect("text")).expect_err("no directory");
-        assert!(matches!(refused, StartError::Directory { .. }), "{refused:?}");
+        assert_matches!(refused, StartError::Directory { .. });
         let text = refused.to_string();
         assert!(
             text.contains(path.to_str().expect("text")) && text.contains("something else"),
@@ -460,7 +462,7 @@ fn an_incomplete_file_of_a_killed_process_is_removed() {
     assert_eq!(files.perform(create(SEGMENT, 1)), DONE);
 }
 
-// ---- A full disk --------------------------------------------------------------------------------------
+// ---- A full disk --------------------------------------------------------------------------------
 
 /// A file system in memory with a limited size.
 #[cfg(target_os = "linux")]
@@ -616,7 +618,7 @@ fn a_directory_that_is_removed_and_created_again_gets_all_files_back() {
     // The locks, and the parts that share the directory, have moved too.
     fs::remove_file(node.data.join("lock")).expect("it is there");
     let second = Directory::open(node.data.to_str().expect("text"));
-    assert!(matches!(second, Err(StartError::DirectoryInUse { .. })), "{second:?}");
+    assert_matches!(second, Err(StartError::DirectoryInUse { .. }));
     let copy = copies.new_file(1);
     copy.create().expect("a file");
     assert!(copy.path().exists());

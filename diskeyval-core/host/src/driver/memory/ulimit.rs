@@ -81,8 +81,8 @@ impl Ulimit {
                 Kind::AddressSpace => "`ulimit -v` (`LimitAS` of systemd)",
             };
             let why = format!(
-                "{name} is {} MiB, and this node needs {} MiB, since memory counts there even if it \
-                 is only reserved: raise that limit, or replace it by that of a cgroup or by \
+                "{name} is {} MiB, and this node needs {} MiB, since memory counts there even if \
+                 it is only reserved: raise that limit, or replace it by that of a cgroup or by \
                  `memoryBytes` (--memory-bytes)",
                 self.bytes / MIB,
                 self.reserve.saturating_add(needed).div_ceil(MIB)

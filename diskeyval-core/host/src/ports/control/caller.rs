@@ -308,7 +308,10 @@ fn is_watch(line: &Line) -> bool {
     let Line::Whole(line) = line else { return false };
     // Other lines can be long, and are parsed only once.
     let has_name = line.windows(7).take(32).any(|word| word == b"changes");
-    let waits = |call: Call| matches!(call.for_node, Some(Command::Changes { within, .. }) if !within.is_zero());
+    let waits = |call: Call| match call.for_node {
+        Some(Command::Changes { within, .. }) => !within.is_zero(),
+        _ => false,
+    };
     has_name && Call::parse_sent(line).ok().flatten().is_some_and(waits)
 }
 

@@ -31,10 +31,10 @@ impl JobDescriptor {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut ancillary = SendAncillaryBuffer::new(&mut space);
         ancillary.push(SendAncillaryMessage::ScmRights(&descriptors));
-        #[cfg(target_os = "linux")]
-        let flags = SendFlags::NOSIGNAL;
-        #[cfg(not(target_os = "linux"))]
-        let flags = SendFlags::empty();
+        let flags = cfg_select! {
+            target_os = "linux" => SendFlags::NOSIGNAL,
+            _ => SendFlags::empty(),
+        };
         let sent = rustix::io::retry_on_intr(|| {
             sendmsg(stream, &[io::IoSlice::new(line)], &mut ancillary, flags)
         });

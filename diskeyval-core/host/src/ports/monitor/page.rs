@@ -21,8 +21,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
     let leader = status.leader.as_ref().map_or("No leader".into(), |leader| {
         format!("{} leads", escape(&hosts.add_to(leader.as_str())))
     });
-    let tolerance =
-        verdict.tolerance().map(|tolerance| format!(", and {tolerance}")).unwrap_or_default();
+    let tolerance = verdict.tolerance().map_or_default(|tolerance| format!(", and {tolerance}"));
     let observes = if status.standing == Standing::Observer {
         ", an observer: it serves through a member"
     } else {
@@ -146,11 +145,8 @@ fn member(status: &Status, member: &MemberStatus) -> String {
         || format!("<b>{id}</b>"),
         |host| format!("<b>{}</b><small>{id}</small>", escape(host)),
     );
-    let zone = member
-        .zone
-        .as_ref()
-        .map(|zone| format!("<small>zone {}</small>", escape(zone)))
-        .unwrap_or_default();
+    let zone =
+        member.zone.as_ref().map_or_default(|zone| format!("<small>zone {}</small>", escape(zone)));
     format!(
         "<tr><td>{name}<small>{address}</small>{troubles}<td>{role}{zone}<td>{version}<td>{lag}</\
          tr>"

@@ -100,13 +100,18 @@ fn every_request_is_answered_or_refused_with_a_reason() {
         (b"GET http://n1 HTTP/1.1\r\n\r\n", "200 OK", "n1 leads"),
         (b"GET /metrics HTTP/1.1\r\n\r\n", "200 OK", "text/plain; version=0.0.4;"),
         (
-            b"GET /metrics HTTP/1.1\r\nHost: n1\r\naccept: text/plain, Application/OpenMetrics-Text;version=1.0.0\r\n\r\n",
+            b"GET /metrics HTTP/1.1\r\nHost: n1\r\naccept: text/plain, \
+              Application/OpenMetrics-Text;version=1.0.0\r\n\r\n",
             "200 OK",
             "application/openmetrics-text; version=1.0.0;",
         ),
         (b"GET /nowhere HTTP/1.1\r\n\r\n", "404 Not Found", "/metrics"),
         (b"GET  HTTP/1.1\r\n\r\n", "400 Bad Request", "HTTP/1.1"),
-        (b"POST /ready HTTP/1.1\r\nContent-Length: 2\r\n\r\nhi", "405 Method Not Allowed", "\r\nAllow: GET, HEAD\r\n"),
+        (
+            b"POST /ready HTTP/1.1\r\nContent-Length: 2\r\n\r\nhi",
+            "405 Method Not Allowed",
+            "\r\nAllow: GET, HEAD\r\n",
+        ),
         (b"PRI * HTTP/2.0\r\n\r\n", "400 Bad Request", "HTTP version"),
         (b"GET /\r\n\r\n", "400 Bad Request", "speaks HTTP/1.1"),
         (b"GET / FTP/1.1\r\n\r\n", "400 Bad Request", "HTTP version"),

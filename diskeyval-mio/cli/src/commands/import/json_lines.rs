@@ -56,8 +56,7 @@ pub(super) fn read(
         }
         let is_whole = (length as u64) < LONGEST_KEPT || start.ends_with(b"\n");
         let mut rest = RestOfLine { input: &mut input, is_over: is_whole };
-        let fields = match start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start).trim_ascii_start()
-        {
+        let fields = match start.trim_prefix(b"\xef\xbb\xbf").trim_ascii_start() {
             [] if is_whole => continue,
             [b'#', ..] => {
                 let allowed = (bounded::LONGEST - length) as u64;

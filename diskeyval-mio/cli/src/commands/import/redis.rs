@@ -116,7 +116,7 @@ impl Server {
         let info = match redis.ask(&[b"INFO"]) {
             // A user that may only read keys has to name the database.
             Err(_) if self.database.is_some() => String::new(),
-            info => String::from_utf8_lossy(&info?.concat()).into_owned(),
+            info => String::from_utf8_lossy_owned(info?.concat()),
         };
         if info.contains("master_link_status:down") && !may_be_stale {
             return Err(Failure::not_accepted(format!(

@@ -28,7 +28,8 @@ fn items(file: impl Into<Vec<u8>>, flags: ImportFlags) -> Result<Vec<String>, St
     Ok(items)
 }
 
-const ETCD: &str = r#"{"header":{"revision":9},"kvs":[{"key":"YQ==","version":1,"value":"/wA="},{"key":"Yg=="},
+const ETCD: &str = r#"{"header":{"revision":9},"kvs":[
+    {"key":"YQ==","version":1,"value":"/wA="},{"key":"Yg=="},
     {"key":"Yw==","value":"MQ==","lease":7587869817396862469}],"more":true,"count":9}"#;
 const CONSUL: &str = "[\n\t{\"key\": \"a/\", \"flags\": 0, \"value\": \"\"},\n\t{\"key\": \
                       \"a/b\", \"flags\": 42, \"value\": \"MQ==\"},\n\t{\"key\": \"a/.lock\", \
@@ -239,7 +240,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn the_last_pair_of_each_key_is_passed_on_in_order(pairs in prop::collection::vec(pair(), 0..100)) {
+    fn the_last_pair_of_each_key_is_passed_on_in_order(
+        pairs in prop::collection::vec(pair(), 0..100)
+    ) {
         let expected = last_of_each_key(&pairs);
         prop_assert_eq!(&sorted(&pairs, Temporary::new), &expected);
         // Without room, each key still comes once, with its last value.
@@ -253,7 +256,9 @@ proptest! {
 
 proptest! {
     #[test]
-    fn no_reply_has_more_than_was_sent(sent in r"([*$:+-](-1|[0-3]|[0-9]{19,20}|a)\r\n|a\r\n|.){0,8}") {
+    fn no_reply_has_more_than_was_sent(
+        sent in r"([*$:+-](-1|[0-3]|[0-9]{19,20}|a)\r\n|a\r\n|.){0,8}"
+    ) {
         if let Ok(Reply::Words(words)) = read_reply(&mut sent.as_bytes()) {
             prop_assert!(words.concat().len() < sent.len());
         }

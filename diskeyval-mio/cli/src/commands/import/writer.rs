@@ -55,10 +55,8 @@ impl<'t> Writer<'t> {
         between: Option<Between>,
         flags: ImportFlags,
     ) -> Writer<'t> {
-        let (written, of_all) = (
-            Counter::default(),
-            checked.map(|checked| format!(" of {}", checked.keys)).unwrap_or_default(),
-        );
+        let (written, of_all) =
+            (Counter::default(), checked.map_or_default(|checked| format!(" of {}", checked.keys)));
         let shown = written.clone();
         // The list of a dry run shows its progress.
         let progress = (!between.as_ref().is_some_and(|between| between.is_dry_run))

@@ -111,7 +111,10 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
 fn the_processes_of_a_command_keep_its_lock_after_its_ctl_is_killed() {
     let (_dir, node) = serving();
     // Scripts use the low descriptors for themselves.
-    let mut job = node.job(r#"exec 3<&- 4<&- 5<&- 6<&- 7<&- 8<&- 9<&-; sh -c 'echo "started" >&2; echo "step $$" >&2; exec cat'; cat"#);
+    let mut job = node.job(
+        r#"exec 3<&- 4<&- 5<&- 6<&- 7<&- 8<&- 9<&-
+        sh -c 'echo "started" >&2; echo "step $$" >&2; exec cat'; cat"#,
+    );
     let step = job
         .error("step ")
         .replace("step ", "")
@@ -140,8 +143,10 @@ fn the_processes_of_a_command_keep_its_lock_after_its_ctl_is_killed() {
 #[test]
 fn the_descriptor_of_a_command_takes_no_commands_and_does_not_outlast_a_normal_end() {
     let (dir, node) = serving();
-    let script = r#"trap "" PIPE; for fd in /proc/$$/fd/*; do [ "${fd##*/}" -le 2 ] || [ ! -e "$fd" ] || { echo "tries $fd" >&2
-        bash -c 'printf "unlock\nset k stolen\n" >&"$0"' "${fd##*/}"; printf "unlock\nset k stolen\n" > "$fd"; }; done
+    let script = r#"trap "" PIPE; for fd in /proc/$$/fd/*; do
+        [ "${fd##*/}" -le 2 ] || [ ! -e "$fd" ] || { echo "tries $fd" >&2
+        bash -c 'printf "unlock\nset k stolen\n" >&"$0"' "${fd##*/}"
+        printf "unlock\nset k stolen\n" > "$fd"; }; done
         exec 3<&0; cat <&3 & echo started >&2; read line < "$0""#;
     let fifo = dir.file("fifo");
     assert!(Command::new("mkfifo").arg(&fifo).status().expect("it runs").success());

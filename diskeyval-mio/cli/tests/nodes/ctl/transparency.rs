@@ -43,7 +43,8 @@ fn the_lock_is_held_until_all_signalled_processes_have_ended() {
     // The step is an orphan from the start, and cleans up until it gets a line.
     // Its child reports the start: just after the fork, that child would still have the trap, and
     // would lose the signal.
-    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
+    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM
+        sh -c "echo started >&2; exec sleep 600" & wait"#;
     let mut job = node.job(&format!("exec 3<&0; (sh -c '{step}' &); exec sleep 600"));
     signal(&job, Signal::TERM);
     job.error("cleaning");
@@ -68,7 +69,8 @@ const DAEMON: &str = "echo daemon $$ >&2; exec cat <&3";
 #[test]
 fn a_step_under_su_ends_before_the_lock_is_released() {
     let (dir, node) = serving();
-    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
+    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM
+        sh -c "echo started >&2; exec sleep 600" & wait"#;
     let mut job =
         node.job(&format!("exec 3<&0; {}", under_su(&dir, &format!("sh -c '{step}'; exit"))));
     signal(&job, Signal::TERM);
@@ -243,7 +245,8 @@ fn a_command_inherits_what_it_would_without_a_lock() {
             word("sh"),
             word("-c"),
             word(
-                r#"ls /proc/self/fd | grep -x .; echo $(($(ls /proc/self/fd | wc -l) ${DISKEYVAL_LOCK_TOKEN:+- 1}))"#,
+                r#"ls /proc/self/fd | grep -x .
+                echo $(($(ls /proc/self/fd | wc -l) ${DISKEYVAL_LOCK_TOKEN:+- 1}))"#,
             ),
         ],
         &[word("sh"), word("-c"), word("env | grep -av '^_=\\|^DISKEYVAL_LOCK_TOKEN=' | sort")],

@@ -100,7 +100,8 @@ fn files_of_etcd_and_consul_lose_only_locks_and_leased_keys_without_a_flag() {
         (r#"[{"key":"a","flags":42,"value":""}]"#, Some("its flags")),
         (r#"{"kvs":[{"key":"YQ=="},{"key":"Yg==","value":"MQ==","lease":7}],"more":false}"#, None),
         (
-            r#"[{"key":"a","flags":0,"value":""},{"key":"b","flags":3304740253564472344,"value":""}]"#,
+            r#"[{"key":"a","flags":0,"value":""},
+                {"key":"b","flags":3304740253564472344,"value":""}]"#,
             None,
         ),
     ] {

@@ -217,7 +217,9 @@ impl<'n> Observed<'n> {
 /// Passes calls on to the node.
 macro_rules! forward {
     ($($name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
-        $(fn $name(&self, $($argument: $kind),*) -> $result { Operate::$name(self.node, $($argument),*) })*
+        $(fn $name(&self, $($argument: $kind),*) -> $result {
+            Operate::$name(self.node, $($argument),*)
+        })*
     };
 }
 
@@ -239,7 +241,8 @@ impl Operate for Observed<'_> {
         safety_copies() -> Option<diskeyval_host::command::SafetyCopies>;
         is_client() -> bool;
         submit(command: Command) -> Result<Outcome, Error>;
-        hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>) -> Result<Option<Lock>, Error>;
+        hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>)
+            -> Result<Option<Lock>, Error>;
         scan(scan: Scan) -> Result<Page, Error>;
         position(range: &KeyRange) -> Result<Position, Error>;
         pins() -> diskeyval_host::command::Pins;
@@ -258,7 +261,8 @@ impl Operate for Observed<'_> {
         metrics() -> Metrics;
         snapshot(waits: Awaited<'_>) -> Result<u64, Error>;
         transfer_leadership(to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
-        submit_change(change: MemberChange, timeout: Duration, waits: Awaited<'_>) -> Result<u64, Error>;
+        submit_change(change: MemberChange, timeout: Duration, waits: Awaited<'_>)
+            -> Result<u64, Error>;
         recover_accepting_data_loss(timeout: Duration) -> Result<u64, Error>;
         reload() -> Result<(), RenewalError>;
         ready() -> bool;

@@ -66,7 +66,7 @@ fn checked(text: &str) -> Vec<(&str, &str)> {
             }
             let labels = &sample[..sample.len() - rest.len()];
             let value = rest.strip_prefix(if labels.is_empty() { " " } else { "} " }).expect(line);
-            let number = value.strip_prefix('-').unwrap_or(value);
+            let number = value.trim_prefix('-');
             let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
             assert!([whole, fraction].iter().all(|digits| digits.parse::<u64>().is_ok()), "{line}");
             assert!(series.insert((family, part, labels)), "a series has one value: {line}");
