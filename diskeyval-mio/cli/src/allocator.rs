@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use mimalloc::MiMalloc;
-use mimalloc::sys::{mi_option_allow_thp, mi_option_arena_eager_commit, mi_option_arena_reserve};
+use mimalloc::sys::mi_option_allow_thp;
 #[cfg(target_os = "linux")]
 use nix::sys::prctl::{get_thp_disable, set_thp_disable};
 
@@ -16,37 +16,17 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// How much the allocator maps at a time under `ulimit`. That is its minimum, and its default is
-/// 1 GiB.
-const SMALL_ARENA_KIB: std::ffi::c_long = 32 << 10;
-
-/// The caller of this process had transparent huge pages, and [`configure`] has turned them off.
+/// The caller had transparent huge pages, and this process has turned them off.
 #[cfg(target_os = "linux")]
 static OWES_HUGE_PAGES: AtomicBool = AtomicBool::new(false);
 
-/// Sets up the memory of this process. Call it before the first allocation, which maps an arena.
-pub(crate) fn configure() {
-    // Huge pages take memory and save no time. The option stops the allocator from asking for them,
-    // but a kernel can be set to give them unasked.
+/// Turns transparent huge pages off for this process. They take memory and save no time.
+pub(crate) fn avoid_huge_pages() {
+    // With this, the allocator neither asks for them, nor returns memory in their units.
     mimalloc::option_set(mi_option_allow_thp, 0);
     #[cfg(target_os = "linux")]
     if get_thp_disable() == Ok(false) {
         OWES_HUGE_PAGES.store(set_thp_disable(true).is_ok(), Ordering::Relaxed);
-    }
-    // `ulimit` also counts pages that are mapped and never touched.
-    if has_ulimit() {
-        mimalloc::option_set(mi_option_arena_eager_commit, 0);
-        mimalloc::option_set(mi_option_arena_reserve, SMALL_ARENA_KIB);
-    }
-}
-
-fn has_ulimit() -> bool {
-    cfg_select! {
-        target_os = "linux" => {
-            use rustix::process::{Resource, getrlimit};
-            [Resource::Data, Resource::As].into_iter().any(|of| getrlimit(of).current.is_some())
-        }
-        _ => false,
     }
 }
 
@@ -58,6 +38,35 @@ pub(crate) fn restore_huge_pages() -> io::Result<()> {
         set_thp_disable(false)?;
     }
     Ok(())
+}
+
+/// Under a `ulimit` of memory, starts this program anew with allocators that map little ahead. Such
+/// a limit also counts pages that are never touched.
+///
+/// No call could do that: mimalloc has mapped up to 1 GiB before `main`. A user's own values of
+/// these variables stay.
+#[cfg(target_os = "linux")]
+pub(crate) fn restart_under_ulimit() -> io::Result<()> {
+    use std::env;
+    use std::os::unix::process::CommandExt;
+    use std::process::Command;
+
+    use rustix::process::{Resource, getrlimit};
+
+    let mut variables = vec![
+        ("MIMALLOC_ARENA_RESERVE", "32MiB"),
+        ("MIMALLOC_ARENA_EAGER_COMMIT", "0"),
+        // glibc would reserve 64 MiB of addresses for each thread.
+        ("MALLOC_ARENA_MAX", "1"),
+    ];
+    variables.retain(|(name, _)| env::var_os(name).is_none());
+    let is_set = |resource| getrlimit(resource).current.is_some();
+    if variables.is_empty() || !(is_set(Resource::Data) || is_set(Resource::As)) {
+        return Ok(());
+    }
+    let mut args = env::args_os();
+    let name = args.next().unwrap_or_default();
+    Err(Command::new(env::current_exe()?).arg0(name).args(args).envs(variables).exec())
 }
 
 /// Starts a thread that returns pages to the system once they have been free for some seconds.

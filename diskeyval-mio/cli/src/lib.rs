@@ -53,7 +53,7 @@ pub fn main() -> ExitCode {
 /// Reads the arguments of this process, passes them to `run`, and returns the exit code.
 #[doc(hidden)]
 pub fn main_with<A: clap::Parser>(run: fn(A) -> Result<(), Failure>) -> ExitCode {
-    allocator::configure();
+    allocator::avoid_huge_pages();
     #[cfg(unix)]
     if let Err(failure) = locked::launch_if_asked() {
         return failure.report();
@@ -85,6 +85,13 @@ fn run(Args { output, command }: Args) -> Result<(), Failure> {
 /// Runs a subcommand for operators.
 #[doc(hidden)]
 pub fn operate(command: Operation) -> Result<(), Failure> {
+    // A job would inherit the variables.
+    #[cfg(target_os = "linux")]
+    if !runs_a_job(&command)
+        && let Err(error) = allocator::restart_under_ulimit()
+    {
+        log::warning(&format!("cannot start again to fit the allocator to `ulimit`: {error}"));
+    }
     // A message in the middle of a backup, an export or a secret would spoil that file.
     if terminal::is_stderr_in_stdout() && prints_a_file(&command) {
         log::silence_all_but_errors();
@@ -125,6 +132,17 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
         Operation::Timeline(timeline) => timeline::run(&timeline),
         Operation::Wal(command) => wal::run(&command),
     }
+}
+
+/// Returns `true` for `lock K SECONDS COMMAND…`.
+#[cfg(target_os = "linux")]
+fn runs_a_job(command: &Operation) -> bool {
+    let words = match command {
+        Operation::Ctl(ctl) => &ctl.command,
+        Operation::Client(client) => &client.command,
+        _ => return false,
+    };
+    locked::Job::of(words).is_ok_and(|job| job.is_some())
 }
 
 /// Returns `true` if stdout gets a file that a program will read as a whole.

@@ -30,7 +30,7 @@ pub(crate) fn with_memory(limits: &Limits) -> Limits {
 fn process_limit() -> Option<usize> {
     // The crate `sysinfo` misses limits of cgroups.
     let of_system = cgroup_limit(read).into_iter().chain(machine_memory(read));
-    let least = of_system.chain(Ulimit::all(read).iter().map(Ulimit::usable)).min()?;
+    let least = of_system.chain(Ulimit::all().iter().map(Ulimit::usable)).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
 }
 

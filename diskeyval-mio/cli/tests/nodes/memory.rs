@@ -97,6 +97,16 @@ fn under_ulimit_a_node_refuses_its_start_or_writes_and_never_aborts() {
     }
 }
 
+/// By itself, the allocator maps 1 GiB if it can, and would leave no room for threads.
+#[test]
+fn a_ulimit_just_above_a_gibibyte_leaves_room_for_threads() {
+    for (flag, mebibytes) in [("-d", 1040), ("-v", 1200)] {
+        let mut node = Node::of(&mut under_ulimit(flag, mebibytes));
+        node.set("k", "v");
+        node.quits();
+    }
+}
+
 #[test]
 fn a_large_ulimit_leaves_the_quota_as_it_is() {
     let quota = |command: &mut Command| {
@@ -149,6 +159,7 @@ fn a_node_runs_under_valgrind() {
     let mut valgrind = Command::new("valgrind");
     valgrind.args(["--tool=none", "--quiet"]).arg(diskeyval().get_program());
     let mut node = Node::of(valgrind.args(["node", "--alone"]));
+    node.error("ready ");
     node.set("k", "v");
     node.quits();
 }

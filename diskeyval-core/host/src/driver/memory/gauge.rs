@@ -49,7 +49,7 @@ impl MemoryGauge {
     pub(crate) fn new(memory_bytes: usize, is_configured: bool) -> Option<MemoryGauge> {
         let machine_bytes = machine_memory(read)?;
         let is_own_limit = is_configured && IS_DEDICATED.load(Ordering::Relaxed);
-        let ulimits = Ulimit::all(read);
+        let ulimits = Ulimit::all();
         Some(MemoryGauge {
             fixed_limit: ulimits.iter().map(Ulimit::usable).fold(machine_bytes, u64::min),
             ulimits,

@@ -3,12 +3,12 @@
 //! Unlike a cgroup, they count what is *mapped*, also if it is never touched, and an allocation
 //! beyond them aborts the process. So only a part of such a limit is memory for the node.
 
-use std::io;
 use std::path::Path;
+use std::{env, io};
 
 use diskeyval_proto::Limits;
 
-use super::field;
+use super::{field, read};
 use crate::error::StartError;
 
 const MIB: u64 = 1 << 20;
@@ -22,8 +22,8 @@ const STACKS: u64 = THREADS * 2 * MIB;
 const CODE_AND_SLACK: u64 = 128 * MIB;
 
 /// glibc reserves so many addresses for each thread, even beside another allocator.
-const GLIBC_ARENA: u64 = 64 * MIB;
-const GLIBC_ARENAS_PER_CORE: u64 = 8;
+const ARENA: u64 = 64 * MIB;
+const ARENAS_PER_CORE: u64 = 8;
 
 /// With less memory, the program and its buffers leave nothing to spare.
 const MIN_USABLE: u64 = 64 * MIB;
@@ -48,14 +48,13 @@ enum Kind {
 /// # Errors
 /// It leaves too little for a node, or for the configured quota.
 pub(crate) fn fit_to_ulimit(limits: &mut Limits) -> Result<(), StartError> {
-    Ulimit::all(super::read).iter().try_for_each(|ulimit| ulimit.fit(limits))
+    Ulimit::all().iter().try_for_each(|ulimit| ulimit.fit(limits))
 }
 
 impl Ulimit {
     /// Returns the limits of this process.
-    pub(super) fn all(read: impl Fn(&Path) -> Option<String>) -> Vec<Ulimit> {
-        let of =
-            |kind: Kind| Some(Ulimit { kind, bytes: kind.limit()?, reserve: kind.reserve(&read) });
+    pub(super) fn all() -> Vec<Ulimit> {
+        let of = |kind: Kind| Some(Ulimit { kind, bytes: kind.limit()?, reserve: kind.reserve() });
         [Kind::Data, Kind::AddressSpace].into_iter().filter_map(of).collect()
     }
 
@@ -110,20 +109,29 @@ impl Kind {
         }
     }
 
-    fn reserve(self, read: impl Fn(&Path) -> Option<String>) -> u64 {
+    fn reserve(self) -> u64 {
         match self {
             Kind::Data => STACKS,
             Kind::AddressSpace if cfg!(target_env = "gnu") => {
-                // glibc counts the cores of the machine, and not the share of a cgroup.
-                let cores = read(Path::new("/proc/stat")).map_or(THREADS, |stat| {
-                    let is_core =
-                        |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
-                    stat.lines().filter(is_core).count() as u64
-                });
-                STACKS + CODE_AND_SLACK + THREADS.min(cores * GLIBC_ARENAS_PER_CORE) * GLIBC_ARENA
+                let given = env::var("MALLOC_ARENA_MAX").ok();
+                let stat = read(Path::new("/proc/stat"));
+                STACKS + CODE_AND_SLACK + further_arenas(given.as_deref(), stat.as_deref()) * ARENA
             }
             Kind::AddressSpace => STACKS + CODE_AND_SLACK,
         }
+    }
+}
+
+/// Returns how many arenas glibc makes for the threads, by `MALLOC_ARENA_MAX` or else by the cores
+/// in `/proc/stat`. It counts those of the machine, and not the share of a cgroup.
+fn further_arenas(given: Option<&str>, stat: Option<&str>) -> u64 {
+    let is_core = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
+    match given.and_then(|given| given.parse::<u64>().ok()) {
+        // The main arena reserves nothing.
+        Some(arenas @ 1..) => THREADS.min(arenas - 1),
+        _ => stat.map_or(THREADS, |stat| {
+            THREADS.min(stat.lines().filter(is_core).count() as u64 * ARENAS_PER_CORE)
+        }),
     }
 }
 
@@ -155,11 +163,12 @@ mod tests {
     }
 
     #[test]
-    #[cfg(target_env = "gnu")]
-    fn the_reserve_of_addresses_grows_with_the_cores_up_to_a_bound() {
-        for (cores, mebibytes) in [(2, 1280), (8, 4352), (96, 4352)] {
+    fn the_arenas_grow_with_the_cores_unless_a_variable_bounds_them() {
+        for (given, cores, arenas) in
+            [(None, 2, 16), (None, 96, 64), (Some("1"), 96, 0), (Some("0"), 2, 16)]
+        {
             let stat = format!("cpu  1\n{}intr 1\n", "cpu0 1\n".repeat(cores));
-            assert_eq!(Kind::AddressSpace.reserve(|_| Some(stat.clone())), mebibytes * MIB);
+            assert_eq!(further_arenas(given, Some(&stat)), arenas);
         }
     }
 }
