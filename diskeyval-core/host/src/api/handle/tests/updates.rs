@@ -201,3 +201,68 @@ fn refusals_do_not_repeat_a_whole_chain_for_each_link() {
     assert!(finish(&mut world, begun).0.iter().all(Result::is_err));
     assert!(world.cost.requests <= 5 * 200, "{:?}", world.cost);
 }
+
+/// Begins updates, and takes their tasks away when the first has sent its commit and the others have
+/// queued, or all have sent theirs.
+fn stall(
+    world: &mut World,
+    handle: &Handle,
+    updates: usize,
+) -> (Vec<Output<Result<usize, Error>>>, Vec<Task>) {
+    let begun = (0..updates).map(|_| count(world, handle, |_| Ok(0))).collect();
+    world.poll();
+    world.turn();
+    world.poll();
+    (begun, std::mem::take(&mut world.tasks))
+}
+
+#[test]
+fn updates_that_are_not_polled_delay_the_others_once_and_lose_nothing() {
+    for (is_client, stalled) in [(false, 1), (true, 1), (false, 4), (true, 4)] {
+        let (mut world, handle, lock) = shop(is_client);
+        let (first, tasks) = stall(&mut world, &handle, stalled);
+        let mut sums = Vec::new();
+        for id in 0..4 {
+            let update = count(&mut world, &handle, |_| Ok(0));
+            sums.extend(finish(&mut world, vec![update]).0);
+            let sale = sell(&mut world, &handle, &lock, id);
+            sums.extend(finish(&mut world, vec![sale]).0);
+        }
+        assert!(world.now() < Instant::ZERO + BUDGET / 2, "{:?}", world.now());
+        world.tasks.extend(tasks);
+        sums.extend(finish(&mut world, first).0);
+        sums.sort_by_key(|sum| sum.clone().ok());
+        assert_eq!(sums, all_in_order(8 + stalled));
+    }
+}
+
+#[test]
+fn an_overtaken_update_runs_again_if_its_state_is_outdated() {
+    let mut world = World::new(|_| ());
+    let handle = world.process();
+    let [first, second] = [(); 2].map(|()| count(&mut world, &handle, |_| Ok(0)));
+    world.poll();
+    world.turn();
+    // Both have read that the key is absent, so their commits fail.
+    world.run_alone(handle.set("n", "10")).expect("written");
+    world.poll();
+    let stalled = std::mem::take(&mut world.tasks);
+    let later = count(&mut world, &handle, |_| Ok(0));
+    assert_eq!(finish(&mut world, vec![later]).0, [Ok(11)]);
+    world.tasks.extend(stalled);
+    assert_eq!(finish(&mut world, vec![first, second]).0, [Ok(12), Ok(13)]);
+}
+
+#[test]
+fn an_update_that_is_only_slow_keeps_its_place() {
+    let mut world = World::new(|_| ());
+    let handle = world.process();
+    let (mut begun, tasks) = stall(&mut world, &handle, 1);
+    world.run_alone(handle.set("n", "10")).expect("written");
+    begun.push(count(&mut world, &handle, |_| Ok(0)));
+    world.settle();
+    world.advance(BUDGET / 5);
+    assert!(begun[1].borrow().is_none(), "it waits for its turn");
+    world.tasks.extend(tasks);
+    assert_eq!(finish(&mut world, begun).0, [Ok(1), Ok(11)]);
+}

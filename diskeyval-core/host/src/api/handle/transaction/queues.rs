@@ -13,9 +13,13 @@
 //!    place.
 //! 5. A link can fail without a conflict: it is refused, or the leader does not know the link
 //!    before it. The next chain then has only two links.
+//! 6. A caller whose queues stand still for a quarter of its time limit removes all callers before
+//!    it: the program may have stopped polling them. Those commit without a turn, which is safe,
+//!    and hold up nobody again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
+use std::mem;
 use std::sync::{Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 use std::time::Duration;
@@ -93,6 +97,8 @@ struct Queue {
 #[derive(Default)]
 struct Caller {
     waker: Option<Waker>,
+    /// The queues that it is in: none once it was overtaken.
+    hashes: Vec<u64>,
     /// The keys that a remote client has to fetch for this caller.
     fetched: Vec<Bytes>,
     /// The link after this caller's commit, and its state. The next caller takes both away, so a
@@ -127,6 +133,30 @@ impl Queues {
     fn of<'q>(&'q self, hashes: &'q [u64]) -> impl Iterator<Item = &'q Queue> {
         hashes.iter().filter_map(|hash| self.of_keys.get(hash))
     }
+
+    /// Returns the queues that a caller is in.
+    fn of_caller(&self, caller: u64) -> impl Iterator<Item = &Queue> {
+        self.callers.get(&caller).into_iter().flat_map(|caller| self.of(&caller.hashes))
+    }
+
+    /// Takes the wakers of the callers directly after this one.
+    fn take_wakers_after(&mut self, caller: u64) -> Vec<Waker> {
+        let successors: Vec<u64> = self
+            .of_caller(caller)
+            .filter_map(|queue| queue.callers.range(caller + 1..).next().copied())
+            .collect();
+        successors.iter().filter_map(|next| self.callers.get_mut(next)?.waker.take()).collect()
+    }
+
+    /// Removes a caller from its queues. Returns the wakers of its successors.
+    fn dequeue(&mut self, caller: u64) -> Vec<Waker> {
+        let wakers = self.take_wakers_after(caller);
+        let hashes = self.callers.get_mut(&caller).map(|caller| mem::take(&mut caller.hashes));
+        for hash in hashes.into_iter().flatten() {
+            self.of_keys.entry(hash).and_modify(|queue| _ = queue.callers.remove(&caller));
+        }
+        wakers
+    }
 }
 
 /// The places of one caller in the queues of its keys. Dropping this leaves them.
@@ -140,8 +170,6 @@ pub(super) struct Places<'h> {
     link: Option<InChain>,
     /// How its last attempt has failed, if that had a predecessor.
     failure: Option<Failure>,
-    /// It has stopped waiting for the callers before it.
-    has_overtaken: bool,
 }
 
 /// Why a commit has had no effect.
@@ -167,22 +195,14 @@ impl<'h> Places<'h> {
             queues.kept = queues.of_keys.len();
         }
         let caller = queues.next_number();
-        queues.callers.insert(
-            caller,
-            Caller { fetched: state.keys_for_chain(footprint), ..Caller::default() },
-        );
+        let fetched = state.keys_for_chain(footprint);
+        queues
+            .callers
+            .insert(caller, Caller { hashes: hashes.clone(), fetched, ..Caller::default() });
         hashes
             .iter()
             .for_each(|hash| _ = queues.of_keys.entry(*hash).or_default().callers.insert(caller));
-        Places {
-            handle,
-            caller,
-            hashes,
-            first_read: state.revision(),
-            link: None,
-            failure: None,
-            has_overtaken: false,
-        }
+        Places { handle, caller, hashes, first_read: state.revision(), link: None, failure: None }
     }
 
     fn queues(&self) -> MutexGuard<'h, Queues> {
@@ -193,10 +213,10 @@ impl<'h> Places<'h> {
     fn take_turn(&mut self, waker: &Waker) -> Option<Turn> {
         let queues = &mut *self.queues();
         let before = queues
-            .of(&self.hashes)
+            .of_caller(self.caller)
             .filter_map(|queue| queue.callers.range(..self.caller).next_back());
         let before: BTreeSet<u64> = before.copied().collect();
-        let Some(predecessor) = before.first().filter(|_| !self.has_overtaken) else {
+        let Some(predecessor) = before.first() else {
             return Some(Turn::First);
         };
         queues.callers.get_mut(&self.caller)?.waker = Some(waker.clone());
@@ -238,9 +258,7 @@ impl<'h> Places<'h> {
             match handle.within(left.min(patience), turn).await {
                 Some(turn) => break turn,
                 None if left <= patience => return None,
-                // The program may have stopped polling those callers. The commit is safe without a
-                // turn.
-                None => self.has_overtaken = self.firsts() == firsts,
+                None => self.overtake_unless_ended(&firsts),
             }
         };
         if matches!(turn, Turn::First) {
@@ -249,8 +267,27 @@ impl<'h> Places<'h> {
         Some(turn)
     }
 
-    fn firsts(&self) -> Vec<Option<u64>> {
-        self.queues().of(&self.hashes).map(|queue| queue.callers.first().copied()).collect()
+    /// Returns the callers at the heads of the queues.
+    fn firsts(&self) -> Vec<u64> {
+        self.queues().of(&self.hashes).filter_map(|queue| queue.callers.first().copied()).collect()
+    }
+
+    /// Removes all callers before this one from their queues, unless one of `firsts` has ended. One
+    /// that was only overtaken does not count: more callers after it may have stalled.
+    fn overtake_unless_ended(&self, firsts: &[u64]) {
+        let mut queues = self.queues();
+        if !firsts.iter().all(|first| queues.callers.contains_key(first)) {
+            return;
+        }
+        let before =
+            queues.of_caller(self.caller).flat_map(|queue| queue.callers.range(..self.caller));
+        let mut wakers = Vec::new();
+        for caller in before.copied().collect::<BTreeSet<u64>>() {
+            wakers.extend(queues.dequeue(caller));
+            wakers.extend(queues.callers.get_mut(&caller).and_then(|caller| caller.waker.take()));
+        }
+        drop(queues);
+        wakers.into_iter().for_each(wake_task);
     }
 
     /// Lets other processes have their turn.
@@ -320,7 +357,9 @@ impl<'h> Places<'h> {
             let mut queues = self.queues();
             queues.callers.entry(self.caller).or_default().next =
                 Some(Box::new((InChain { place, bytes, ..link }, after)));
-            self.wake_successors(queues);
+            let wakers = queues.take_wakers_after(self.caller);
+            drop(queues);
+            wakers.into_iter().for_each(wake_task);
         }
         sent
     }
@@ -340,18 +379,6 @@ impl<'h> Places<'h> {
             last_position: if is_short { 1 } else { u8::MAX },
             bytes: 0,
         }
-    }
-
-    fn wake_successors(&self, mut guard: MutexGuard<'_, Queues>) {
-        let Queues { of_keys, callers, .. } = &mut *guard;
-        let successors = self
-            .hashes
-            .iter()
-            .filter_map(|hash| of_keys.get(hash)?.callers.range(self.caller + 1..).next());
-        let wakers: Vec<Waker> =
-            successors.filter_map(|caller| callers.get_mut(caller)?.waker.take()).collect();
-        drop(guard);
-        wakers.into_iter().for_each(wake_task);
     }
 
     /// Notes a commit that began at this time.
@@ -396,10 +423,9 @@ impl Drop for Places<'_> {
     fn drop(&mut self) {
         let mut queues = self.queues();
         self.close_chain(&mut queues);
+        let wakers = queues.dequeue(self.caller);
         queues.callers.remove(&self.caller);
-        for hash in &self.hashes {
-            queues.of_keys.entry(*hash).and_modify(|queue| _ = queue.callers.remove(&self.caller));
-        }
-        self.wake_successors(queues);
+        drop(queues);
+        wakers.into_iter().for_each(wake_task);
     }
 }
