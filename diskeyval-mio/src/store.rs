@@ -215,8 +215,8 @@ impl From<Client> for AnyStore {
     }
 }
 
-/// Returns the async store inside. Its timers work only within [`host::wait`], so it does not suit
-/// an executor.
+/// Returns the async store inside. On an executor, each of its timers needs a thread, so async
+/// programs are better served by `diskeyval-smol`.
 impl<K> From<Store<K>> for Async<K> {
     fn from(blocking: Store<K>) -> Async<K> {
         blocking.store
