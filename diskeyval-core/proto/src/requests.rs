@@ -673,6 +673,11 @@ impl PendingRequests {
         self.reads.take_granted(applied)
     }
 
+    /// Lets the backups that could be answered now wait for the entry after `applied`.
+    pub(crate) fn hold_backups(&mut self, applied: Index) {
+        self.reads.hold_backups(applied);
+    }
+
     pub(crate) fn deadline(&self) -> Option<Instant> {
         earlier(
             earlier(self.earliest, self.to_send.pause_until()),

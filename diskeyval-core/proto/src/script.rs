@@ -250,6 +250,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         }
         // Requests a snapshot of the current state.
         ["snapshot", node] => world.snapshot(node),
+        ["backup", node] => world.backup(node, Read::Linearizable),
+        ["backuplocal", node] => world.backup(node, Read::Local),
         // Requests a leadership transfer; `-` means the most up-to-date node.
         ["transfer", node, to] => world.transfer(node, to),
         // Requests a membership change: `reconfigure n1 n2=n2:1`, `add n4`, `promote n4`,

@@ -179,6 +179,17 @@ impl Reads {
         self.again_at.or(gathers_since.map(|since| since + LONGEST_GATHERING))
     }
 
+    /// Lets the backups that could be answered now wait for the entry after `applied`.
+    pub(super) fn hold_backups(&mut self, applied: Index) {
+        let ready = self.granted.iter_mut().filter(|(index, _)| *index <= applied);
+        let backups: Vec<_> = ready
+            .flat_map(|(_, reads)| reads.extract_if(.., |read| matches!(read.what, Wanted::Backup)))
+            .collect();
+        if !backups.is_empty() {
+            self.granted.push((applied.next(), backups));
+        }
+    }
+
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
     pub(super) fn take_granted(&mut self, applied: Index) -> Vec<(Asker, Wanted)> {
         // A faulty leader may send an index that is never reached. Other reads must not wait for

@@ -216,7 +216,7 @@ impl Engine {
                     deadline,
                 );
             }
-            Read::Local if self.could_miss_key(&wanted) => {
+            Read::Local if self.is_too_early(&wanted) => {
                 let needing_cluster = Request::ViewWith { read: Read::Linearizable };
                 match self.check_request(&needing_cluster, matches!(asker, Asker::Client(_))) {
                     Ok(()) => self.requests.read(asker, wanted, false, deadline),
@@ -233,14 +233,15 @@ impl Engine {
         }
     }
 
-    /// Returns `true` if a read could take a key for absent that this node has not loaded yet.
-    fn could_miss_key(&self, wanted: &Wanted) -> bool {
-        self.is_loading()
-            && match wanted {
-                Wanted::Key(key) => self.state.kv.get(key).is_none(),
-                Wanted::Page(scan) => scan.view().is_none(),
-                Wanted::Keys(..) | Wanted::View | Wanted::Backup => true,
-            }
+    /// Returns `true` if a read could take a key for absent that this node has not loaded yet, or
+    /// if there is no state to back up yet.
+    fn is_too_early(&self, wanted: &Wanted) -> bool {
+        match wanted {
+            Wanted::Key(key) => self.is_loading() && self.state.kv.get(key).is_none(),
+            Wanted::Page(scan) => self.is_loading() && scan.view().is_none(),
+            Wanted::Keys(..) | Wanted::View => self.is_loading(),
+            Wanted::Backup => self.is_loading() || !self.raft.log().has_state(),
+        }
     }
 
     /// Returns the result of a read in the present state.
@@ -267,6 +268,11 @@ impl Engine {
     /// Answers the reads whose read index is applied.
     #[inline(never)]
     pub(in crate::engine) fn answer_reads(&mut self) {
+        // A new cluster serves reads as soon as its genesis is applied. A backup needs the entry
+        // that the leader appends next.
+        if !self.raft.log().has_state() {
+            self.requests.hold_backups(self.state.kv.applied());
+        }
         for (asker, wanted) in self.requests.take_granted(self.state.kv.applied()) {
             let answer = self.read_now(wanted);
             self.requests.answer(asker, answer);

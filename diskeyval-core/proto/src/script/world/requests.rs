@@ -144,6 +144,10 @@ impl World {
         self.ask(name, Request::Snapshot);
     }
 
+    pub(crate) fn backup(&mut self, name: &str, read: Read) {
+        self.ask(name, Request::Backup { read });
+    }
+
     pub(crate) fn transfer(&mut self, name: &str, to: &str) {
         let to = (to != "-").then(|| NodeId::new(to).expect("a good name"));
         self.ask(name, Request::TransferLeadership { to });
