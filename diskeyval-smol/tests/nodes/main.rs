@@ -21,3 +21,4 @@ mod simulated_proptest;
 mod simulated_service;
 mod simulated_stories;
 mod simulated_tokio;
+mod yielding;

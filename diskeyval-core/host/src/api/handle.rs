@@ -35,6 +35,7 @@ mod tests;
 mod transaction;
 mod watchdog;
 mod watcher;
+mod yielding;
 
 use std::fmt;
 use std::future::{Future, poll_fn};
@@ -57,7 +58,7 @@ pub(crate) use locks::CALLER_POLL_INTERVAL;
 pub use locks::{Awaited, Campaign};
 pub use mirror::{Mirror, MirrorView};
 #[cfg(feature = "inspect")]
-pub(crate) use pending::simulated::{DropWatch, reset_yields};
+pub(crate) use pending::simulated::DropWatch;
 pub use pending::{Pending, Promise, ReadAnswer};
 pub(crate) use pins::Pinned;
 pub use pins::Pins;
@@ -75,6 +76,9 @@ pub(crate) use transaction::key_in_the_way;
 use watchdog::TimedCalls;
 pub(crate) use watchdog::Watchdog;
 pub use watcher::Watcher;
+#[cfg(feature = "inspect")]
+pub(crate) use yielding::reset_budget;
+pub(crate) use yielding::{Yielding, yield_if_due, yield_on_error};
 
 use crate::clock::TimeSource;
 use crate::disk::data_directory::DataDirectory;
@@ -140,7 +144,13 @@ pub async fn within<T>(
             return Poll::Ready(Some(found));
         }
         // A timer costs a system call, and most answers are there at once, or never need one.
+        let is_first = late.is_none();
         let late = late.get_or_insert_with(|| runtime.sleep(span));
+        // The future may have its result, and only yield. It gets it even if `span` is zero.
+        if is_first && yielding::is_budget_spent() {
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         late.as_mut().poll(context).map(|()| None)
     });
     both.await

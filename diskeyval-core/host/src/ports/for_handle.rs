@@ -7,7 +7,7 @@ use diskeyval_proto::internal::{JournalPage, JournalScope};
 use diskeyval_proto::{Answer, Error, Metrics, Refusal, Request, Status};
 
 use super::monitor::{self, Observe};
-use crate::api::handle::{Handle, Pending, wait};
+use crate::api::handle::{Handle, Pending, wait, yield_if_due};
 
 /// The time limit of one request for updates.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
@@ -44,6 +44,7 @@ impl Handle {
     /// counters: otherwise all clients of the leader would say that they lead.
     pub async fn prometheus(&self) -> Result<String, Error> {
         if self.is_client() {
+            yield_if_due().await;
             let is_running = self.shared().published.read(|state| state.end.is_none());
             return is_running
                 .then(|| monitor::prometheus_of_client(self.ready(), &self.metrics()))

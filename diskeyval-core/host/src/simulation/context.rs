@@ -9,7 +9,7 @@ use diskeyval_proto::{Error, Instant, Limits, Request, Ticket};
 
 use super::timers::{Simulated, Timers};
 use crate::api::handle::{
-    DropWatch, Handle, NodeInfo, NodeShared, Promise, reset_yields, shut_down, stop_after_holders,
+    DropWatch, Handle, NodeInfo, NodeShared, Promise, reset_budget, shut_down, stop_after_holders,
 };
 use crate::api::signals::EndedBy;
 use crate::api::system::{Ending, LocalRead, Signalled, System};
@@ -137,7 +137,7 @@ impl Context {
     /// Wakes the tasks whose timers have ended. Call this before tasks are polled.
     pub fn fire_timers(&self) {
         // A run must not depend on what its thread has run before.
-        reset_yields();
+        reset_budget();
         let now = self.handle.now();
         self.timers.wake(now);
         let due: Vec<_> = self.system().delayed.extract_if(.., |(at, _)| *at <= now).collect();

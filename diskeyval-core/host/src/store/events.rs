@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_core::Stream;
 
-use crate::api::handle::{Handle, Subscription};
+use crate::api::handle::{Handle, Subscription, Yielding};
 use crate::api::notice::{Backlog, Notice, TooManyWatchers};
 
 /// The events of a node since the subscription, in order ([`Store::events`](super::Store::events)).
@@ -23,11 +23,20 @@ pub struct Events {
     subscription: Subscription,
     /// For its timers.
     handle: Handle,
+    yielding: Yielding,
 }
 
 impl Events {
     pub(super) fn subscribe(handle: &Handle, backlog: Backlog) -> Result<Events, TooManyWatchers> {
-        Ok(Events { subscription: handle.subscribe(Some(backlog))?, handle: handle.clone() })
+        let subscription = handle.subscribe(Some(backlog))?;
+        Ok(Events { subscription, handle: handle.clone(), yielding: Yielding::default() })
+    }
+
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<Option<Notice>> {
+        match self.subscription.poll(context) {
+            Poll::Ready(None) => self.yielding.poll_end(context),
+            polled => polled,
+        }
     }
 
     /// Waits for the next event and returns it, or `None` when the node has stopped.
@@ -35,7 +44,7 @@ impl Events {
     /// # Cancellation
     /// Dropping the future loses no event.
     pub async fn next(&mut self) -> Option<Notice> {
-        poll_fn(|context| self.subscription.poll(context)).await
+        poll_fn(|context| self.poll(context)).await
     }
 
     /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was
@@ -44,7 +53,8 @@ impl Events {
     /// # Cancellation
     /// As [`next`](Events::next).
     pub async fn next_timeout(&mut self, span: Duration) -> Option<Notice> {
-        self.handle.within(span, poll_fn(|context| self.subscription.poll(context))).await?
+        let handle = self.handle.clone();
+        handle.within(span, self.next()).await?
     }
 
     /// Returns the next event if one is waiting. Does not wait.
@@ -62,6 +72,6 @@ impl Stream for Events {
     type Item = Notice;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Notice>> {
-        self.subscription.poll(context)
+        self.get_mut().poll(context)
     }
 }

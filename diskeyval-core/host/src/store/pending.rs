@@ -10,7 +10,7 @@ use std::time::Duration;
 use diskeyval_proto::Error;
 
 use super::Store;
-use crate::api::handle::{self, Handle};
+use crate::api::handle::{self, Handle, yield_if_due};
 
 /// The pending answer to a request that was sent, for example by [`Store::submit`]. It can be
 /// awaited on any executor.
@@ -46,6 +46,7 @@ impl<T> Pending<T> {
     /// # Cancellation
     /// Dropping the future does not lose the answer: you can wait again.
     pub async fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
+        yield_if_due().await;
         self.handle.within(span, poll_fn(|context| self.answer.poll_answer(context))).await
     }
 }

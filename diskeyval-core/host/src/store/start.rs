@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use diskeyval_proto::{ClientConfig, Config};
 
 use super::{Store, kind};
+use crate::api::handle::yield_on_error;
 use crate::api::store_config::StoreConfig;
 use crate::error::StartError;
 
@@ -58,7 +59,7 @@ impl<A: Adapter> Store<kind::Node<A>> {
     /// Dropping the future cancels the start, and the node stops.
     #[doc(alias = "diskeyval")]
     pub async fn start(config: Config) -> Result<Self, StartError> {
-        Self::run::<A>(A::node(None, config).await?).await
+        Self::run::<A>(Self::with_driver(config).await?).await
     }
 
     /// Starts a node on a listener that is already bound, for programs that need to know the port
@@ -73,7 +74,7 @@ impl<A: Adapter> Store<kind::Node<A>> {
     /// # Cancellation
     /// As [`start`](Store::start).
     pub async fn start_on(listener: TcpListener, config: Config) -> Result<Self, StartError> {
-        Self::run::<A>(A::node(Some(listener), config).await?).await
+        Self::run::<A>(Self::with_driver_on(listener, config).await?).await
     }
 
     /// Creates a node and the future that runs it, for programs that spawn this future on an
@@ -90,7 +91,7 @@ impl<A: Adapter> Store<kind::Node<A>> {
     /// # Cancellation
     /// Dropping the future cancels the start and releases everything that it has opened.
     pub async fn with_driver(config: Config) -> Result<(Self, A::Driver), StartError> {
-        A::node(None, config).await
+        yield_on_error(A::node(None, config).await).await
     }
 
     /// Creates a node on a listener that is already bound, as [`start_on`](Store::start_on) does,
@@ -105,7 +106,7 @@ impl<A: Adapter> Store<kind::Node<A>> {
         listener: TcpListener,
         config: Config,
     ) -> Result<(Self, A::Driver), StartError> {
-        A::node(Some(listener), config).await
+        yield_on_error(A::node(Some(listener), config).await).await
     }
 }
 
@@ -119,7 +120,7 @@ impl<A: Adapter> Store<kind::Client<A>> {
     /// # Cancellation
     /// Dropping the future stops the client.
     pub async fn connect(config: ClientConfig) -> Result<Self, StartError> {
-        Self::run::<A>(A::client(config).await?).await
+        Self::run::<A>(yield_on_error(A::client(config).await).await?).await
     }
 }
 

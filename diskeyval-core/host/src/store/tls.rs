@@ -3,7 +3,7 @@
 use diskeyval_proto::{Error, Fault, Refusal, Tls};
 
 use super::Store;
-use crate::api::handle::{Handle, Pending};
+use crate::api::handle::{Handle, Pending, yield_if_due};
 use crate::blocking::unblock;
 use crate::net::renewal::RenewalError;
 
@@ -57,6 +57,7 @@ impl<K> Store<K> {
         renew: impl FnOnce(&Handle) -> Result<Option<Pending<()>>, RenewalError> + Send + 'static,
     ) -> Result<(), RenewalError> {
         if self.handle.is_forked() {
+            yield_if_due().await;
             return Err(Error::from(Refusal::Halted(Fault::Forked)).into());
         }
         let handle = self.handle.clone();

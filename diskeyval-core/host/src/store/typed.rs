@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Store;
-use crate::api::handle::{Mirror, Transaction, Watcher};
+use crate::api::handle::{Mirror, Transaction, Watcher, yield_on_error};
 use crate::api::results::{Commit, Deleted, Swap};
 use crate::api::typed::Codec;
 use crate::api::typed::{Encoding, TypedPage, TypedUpdate};
@@ -157,7 +157,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Cancellation
     /// As [`Store::set`].
     pub async fn append(&self, prefix: impl IntoBytes, value: &T) -> Result<Bytes, Error> {
-        self.store.append(prefix, self.codec.encode(value)?).await
+        let value = yield_on_error(self.codec.encode(value)).await?;
+        self.store.append(prefix, value).await
     }
 
     /// Sets the value of a key, as [`Store::set`] does.
@@ -169,7 +170,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// # Cancellation
     /// As [`Store::set`].
     pub async fn set(&self, key: impl IntoBytes, value: &T) -> Result<Commit, Error> {
-        self.store.set(key, self.codec.encode(value)?).await
+        let value = yield_on_error(self.codec.encode(value)).await?;
+        self.store.set(key, value).await
     }
 
     /// Sets the value of a key, and lets the key expire, as [`Store::set_with`] does.
@@ -186,7 +188,8 @@ impl<T: Serialize> Typed<'_, T> {
         value: &T,
         expiry: impl Into<Expiry>,
     ) -> Result<Commit, Error> {
-        self.store.set_with(key, self.codec.encode(value)?, expiry).await
+        let value = yield_on_error(self.codec.encode(value)).await?;
+        self.store.set_with(key, value, expiry).await
     }
 
     /// Sets the value of a key if the key is as `expect` says, as [`Store::compare_and_set`] does.
@@ -205,9 +208,8 @@ impl<T: Serialize> Typed<'_, T> {
         expect: Expect,
         value: &T,
     ) -> Result<Swap, Error> {
-        self.codec
-            .swap(&self.store.handle, key.into_bytes(), expect, Some(self.codec.encode(value)?))
-            .await
+        let value = yield_on_error(self.codec.encode(value)).await?;
+        self.codec.swap(&self.store.handle, key.into_bytes(), expect, Some(value)).await
     }
 }
 
@@ -234,9 +236,8 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
     /// # Cancellation
     /// As [`Store::set`].
     pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.codec
-            .swap(&self.store.handle, key.into_bytes(), self.codec.expect_in_swap(expect)?, None)
-            .await
+        let expect = yield_on_error(self.codec.expect_in_swap(expect)).await?;
+        self.codec.swap(&self.store.handle, key.into_bytes(), expect, None).await
     }
 
     /// Sets the value of a key if its present value is `expect`, or if there is no such key and
@@ -262,7 +263,7 @@ impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
         value: &T,
     ) -> Result<Swap, Error> {
         let expect = match expect {
-            Some(expected) => self.codec.expect_in_swap(expected)?,
+            Some(expected) => yield_on_error(self.codec.expect_in_swap(expected)).await?,
             None => Expect::Absent,
         };
         self.compare_and_set_with(key, expect, value).await

@@ -8,7 +8,7 @@ use diskeyval_proto::internal::{BatchResultExt, LockEntry, Mutant, is};
 use diskeyval_proto::{Error, Expect, Expiry, LeaseId, Op, OpResult, Refusal, Request};
 
 use super::key_watches::KeyWatch;
-use super::{Handle, KeepAlive, Pending, Transaction, answered};
+use super::{Handle, KeepAlive, Pending, Transaction, answered, yield_if_due, yield_on_error};
 use crate::api::lock_queue::{LockPlace, queue_prefix};
 
 /// A lease: keys that are set with it ([`Store::set_with`](crate::store::Store::set_with)) are
@@ -79,7 +79,7 @@ impl Drop for Guard {
 impl Handle {
     /// Grants a lease that lives for `ttl`, and keeps it alive until it is dropped.
     pub async fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
-        let guard = self.next_guard()?;
+        let guard = yield_on_error(self.next_guard()).await?;
         let id = self.ask(Request::Lease { handle: guard.number, ttl }, answered!(Leased)).await?;
         Lease::new(guard, id).held()
     }
@@ -99,7 +99,8 @@ impl Handle {
         ttl: Duration,
         only_if_free: bool,
     ) -> Result<Option<Entered>, Error> {
-        let (guard, end) = (self.next_guard()?, self.deadline());
+        let guard = yield_on_error(self.next_guard()).await?;
+        let end = self.deadline();
         let (queue, own_name) = (queue_prefix(name).into(), self.id().as_str().to_owned().into());
         let entry = LockEntry { handle: guard.number, ttl, queue, name: own_name, only_if_free };
         let mut written = self.ask(Request::Lock(Box::new(entry)), answered!(Batched)).await?;
@@ -197,6 +198,7 @@ impl Lease {
     /// # Cancellation
     /// Dropping the future changes nothing.
     pub async fn wait_lost(&self, span: Duration) -> bool {
+        yield_if_due().await;
         let handle = &self.guard.handle;
         let end = handle.now() + span;
         loop {

@@ -15,7 +15,7 @@ use futures_core::Stream;
 use super::key_watches::KeyWatch;
 use super::leases::Entered;
 use super::predecessor::Search;
-use super::{Handle, KeepAlive, Lease, Lock};
+use super::{Handle, KeepAlive, Lease, Lock, Yielding};
 
 /// The interval at which to check whether the caller of a command has disconnected. The check needs
 /// no request.
@@ -202,7 +202,8 @@ impl Handle {
             name: name.into_bytes(),
             ttl,
             attempt: Mutex::default(),
-            has_halted: false,
+            has_ended: false,
+            yielding: Yielding::default(),
             keeps: None,
         }
     }
@@ -213,12 +214,11 @@ impl Handle {
             let error = match self.lock(name.clone(), ttl).await {
                 Err(Error::Refused(Refusal::Stopped)) => return None,
                 // An attempt that fails has released the lock, so another one is safe.
-                Err(error) if error.is_retryable() || is_lost_attempt(&error) => error,
+                Err(error) if can_pass(&error) => error,
                 result => return Some(result),
             };
             if self.now() >= report_at {
-                // This does not pass by itself, and the caller may be the one to make room.
-                if matches!(error, Error::Refused(Refusal::OutOfMemory { .. })) {
+                if needs_attention(&error) {
                     return Some(Err(error));
                 }
                 crate::log::warn!(target: crate::log::HANDLE, node = %self.id(), %error, "a campaign cannot enter its queue, and keeps trying");
@@ -257,8 +257,9 @@ pub struct Campaign {
     ttl: Duration,
     /// The mutex is never locked: it only makes this type `Sync`.
     attempt: Mutex<Option<Pin<Box<dyn Future<Output = Elected> + Send>>>>,
-    /// The fault is returned only once, so that a loop that ignores errors ends, too.
-    has_halted: bool,
+    /// An error that cannot pass is returned only once, so that a loop that ignores errors ends.
+    has_ended: bool,
+    yielding: Yielding,
     keeps: KeepAlive,
 }
 
@@ -270,10 +271,13 @@ impl Campaign {
     /// Waits until this process is elected. Returns the lock that makes it the leader, until that
     /// is lost or dropped, or `None` if the node has stopped.
     ///
-    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It
-    /// returns other errors, and [`Refusal::OutOfMemory`](diskeyval_proto::Refusal::OutOfMemory) if
-    /// even the reserve for locks stays full. If the node has halted, it returns
-    /// [`Refusal::Halted`](diskeyval_proto::Refusal::Halted) once, and then ends.
+    /// It repeats what fails for a temporary reason, such as an outage, and logs a warning.
+    ///
+    /// # Errors
+    /// - [`Refusal::OutOfMemory`], [`Refusal::LeaseFull`] or [`Refusal::Damaged`], if that lasts for
+    ///   the time limit of a call. The campaign goes on.
+    /// - An error that cannot pass, such as a bad name or time to live, denied access, or
+    ///   [`Refusal::Halted`]. It is returned once, and the campaign ends.
     ///
     /// # Cancellation
     /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a
@@ -284,14 +288,16 @@ impl Campaign {
 
     /// Polls for the result of [`next`](Campaign::next).
     pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Lock, Error>>> {
-        if self.has_halted {
-            return Poll::Ready(None);
+        if self.has_ended {
+            return self.yielding.poll_end(context);
         }
         let attempt = self.attempt.get_mut().unwrap_or_else(PoisonError::into_inner);
         let begin = || Box::pin(self.handle.clone().get_elected(self.name.clone(), self.ttl)) as _;
         let elected = ready!(attempt.get_or_insert_with(begin).as_mut().poll(context));
         *attempt = None;
-        self.has_halted = matches!(elected, Some(Err(Error::Refused(Refusal::Halted(_)))));
+        self.has_ended = elected
+            .as_ref()
+            .is_none_or(|elected| elected.as_ref().is_err_and(|error| !can_pass(error)));
         // A campaign keeps its node running, but a lock does so only for a client.
         let keeps = self.keeps.clone().filter(|_| self.handle.is_client());
         Poll::Ready(elected).map_ok(|lock| lock.keeping(keeps))
@@ -317,4 +323,17 @@ impl fmt::Debug for Campaign {
 
 pub(super) fn is_lost_attempt(error: &Error) -> bool {
     matches!(error, Error::Unknown(_) | Error::Refused(Refusal::LeaseEnded))
+}
+
+/// Returns `true` if a later attempt of a campaign can succeed.
+fn can_pass(error: &Error) -> bool {
+    error.is_retryable() || is_lost_attempt(error) || needs_attention(error)
+}
+
+/// Returns `true` if an error can pass, but may last until the program or an operator acts.
+fn needs_attention(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Refused(Refusal::OutOfMemory { .. } | Refusal::LeaseFull | Refusal::Damaged(_))
+    )
 }

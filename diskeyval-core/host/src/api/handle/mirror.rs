@@ -19,7 +19,7 @@ use event_listener::Event;
 use serde::de::DeserializeOwned;
 
 use super::pending::mismatched_answer;
-use super::{Handle, KeepAlive, Promise, answered, lock};
+use super::{Handle, KeepAlive, Promise, answered, lock, yield_if_due};
 use crate::api::typed::{Decoder, Encoding};
 use crate::driver::inbox::InboxMessage;
 use crate::driver::node_state::StopReason;
@@ -222,6 +222,15 @@ impl<T> Mirror<T> {
     /// # Cancellation
     /// Dropping the future loses no change.
     pub async fn changed(&mut self) -> Result<MirrorView<T>, Error> {
+        let end = match self.next_view().await {
+            Ok(view) => return Ok(view),
+            Err(end) => end,
+        };
+        yield_if_due().await;
+        Err(end)
+    }
+
+    async fn next_view(&mut self) -> Result<MirrorView<T>, Error> {
         if self.shared.handle.is_forked() {
             return Err(StopReason::FORKED.refusal().into());
         }

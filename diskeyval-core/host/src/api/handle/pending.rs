@@ -9,7 +9,6 @@
 #[cfg(feature = "inspect")]
 pub(super) mod simulated;
 
-use std::cell::Cell;
 use std::fmt;
 use std::future::Future;
 use std::mem;
@@ -19,6 +18,7 @@ use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
 
+use super::Yielding;
 use crate::disk::worker::wake_task;
 use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::inbox::Requester;
@@ -31,15 +31,6 @@ use crate::sync::lock;
 /// bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
-/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop
-/// that waits for a change by local reads would starve the driver, if both have the same thread.
-const YIELD_EVERY: u8 = 64;
-
-thread_local! {
-    /// The immediate answers that this thread has awaited since the last yield.
-    static IMMEDIATE: Cell<u8> = const { Cell::new(0) };
-}
-
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
 ///
 /// Dropping this does not withdraw the request. A write then counts as unknown: the next
@@ -48,8 +39,7 @@ thread_local! {
 pub struct Pending<T> {
     receiver: Receiver,
     read: ReadAnswer<T>,
-    /// The answer was there at once, and has not been awaited yet.
-    is_immediate: bool,
+    yielding: Yielding,
     /// Whether the request changes something, so that its outcome is unknown if no answer comes.
     pub(super) has_effect: bool,
     process: ForkGuard,
@@ -59,7 +49,7 @@ impl<T> Pending<T> {
     /// Wraps an answer that is known already.
     pub(super) fn ready(answer: Answer, read: ReadAnswer<T>) -> Pending<T> {
         let slot = Arc::new(Slot(Mutex::new(State::Settled(Ok(answer)))));
-        Pending { is_immediate: true, ..Pending::of(slot, read) }
+        Pending::of(slot, read)
     }
 
     #[inline]
@@ -67,7 +57,7 @@ impl<T> Pending<T> {
         Pending {
             receiver: Receiver(Some(slot)),
             read,
-            is_immediate: false,
+            yielding: Yielding::default(),
             has_effect: true,
             process: ForkGuard::default(),
         }
@@ -123,24 +113,15 @@ fn ended_by(end: &StopReason, may_have_effect: bool) -> Error {
     if may_have_effect { Error::Unknown(end.doubt()) } else { end.refusal().into() }
 }
 
-/// Counts an immediate answer, and returns `true` for one in [`YIELD_EVERY`].
-fn is_time_to_yield() -> bool {
-    let count = (IMMEDIATE.get() + 1) % YIELD_EVERY;
-    IMMEDIATE.set(count);
-    count == 0
-}
-
 impl<T> Future for Pending<T> {
     type Output = Result<T, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         self.check_not_taken();
-        if mem::take(&mut self.is_immediate) && is_time_to_yield() {
-            // The answer is there, so nothing else would wake this task.
-            context.waker().wake_by_ref();
-            return Poll::Pending;
-        }
-        self.poll_answer(context)
+        let mut yielding = self.yielding;
+        let answer = yielding.poll(context, |context| self.poll_answer(context));
+        self.yielding = yielding;
+        answer
     }
 }
 
@@ -406,13 +387,6 @@ mod tests {
         assert_eq!(pending.try_take(), None);
         let mut context = Context::from_waker(Waker::noop());
         assert!(pending.poll_answer(&mut context).is_pending());
-    }
-
-    #[test]
-    fn a_task_that_gets_only_immediate_answers_yields_from_time_to_time() {
-        let ready = || Pending::ready(Answer::Stopped, |_| Some(Ok(())));
-        let yields = (0..2 * YIELD_EVERY).filter(|_| polled(ready()).is_pending()).count();
-        assert_eq!(yields, 2);
     }
 
     /// Otherwise the caller would wait forever.

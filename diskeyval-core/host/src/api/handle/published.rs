@@ -7,6 +7,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use event_listener::{Event, EventListener};
 
+use super::yield_if_due;
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::fork::PerProcess;
 use crate::sync::lock;
@@ -71,6 +72,7 @@ impl Published {
 
     /// Waits until `read_state` returns a value. The future can be dropped.
     pub async fn wait<T>(&self, read_state: impl Fn(&NodeState) -> Option<T>) -> T {
+        yield_if_due().await;
         loop {
             // Listen before reading, so that no change is missed.
             let changed = self.changed.listen();

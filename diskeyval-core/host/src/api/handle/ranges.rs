@@ -6,7 +6,7 @@ use diskeyval_proto::{
 };
 
 use super::keys::explain_loading;
-use super::{Handle, Pending, Watcher, answered};
+use super::{Handle, Pending, Watcher, answered, yield_if_due, yield_on_error};
 use crate::api::watch::{Watch, WatchState};
 
 impl Handle {
@@ -45,17 +45,18 @@ impl Handle {
     }
 
     pub(crate) async fn read_page(&self, scan: Scan, read: Read) -> Result<Page, Error> {
-        if scan.range().is_reversed() {
-            return Err(Refusal::ReversedRange.into());
-        }
+        yield_on_error(check_order(scan.range())).await?;
         match scan.view() {
             _ if self.is_client() => {
                 let scan = Box::new(scan);
                 self.ask(Request::Scan { scan, read }, answered!(Scanned)).await.map(|page| *page)
             }
-            Some(view) => Ok(view.scan(&scan)),
+            Some(view) => {
+                yield_if_due().await;
+                Ok(view.scan(&scan))
+            }
             None => {
-                scan.check()?;
+                yield_on_error(scan.check()).await?;
                 Ok(self.view_with(read).await?.scan(&scan))
             }
         }
@@ -79,9 +80,7 @@ impl Handle {
     /// Reports every update of a range of keys, from now on or from a position.
     pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher, Error> {
         let watch = watch.into();
-        if watch.range().is_reversed() {
-            return Err(Refusal::ReversedRange.into());
-        }
+        yield_on_error(check_order(watch.range())).await?;
         let view = self.ask(watch.first_request(), answered!(Viewed)).await?;
         Ok(Watcher::new(WatchState::new(watch, view), self))
     }
@@ -106,4 +105,8 @@ impl Handle {
     pub(crate) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
         self.ask(Request::Backup { read }, answered!(Backup))
     }
+}
+
+fn check_order(range: &KeyRange) -> Result<(), Refusal> {
+    (!range.is_reversed()).ok_or(Refusal::ReversedRange)
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use diskeyval_proto::{Error, Position, Update, Watched};
 use futures_core::Stream;
 
-use super::{Handle, KeepAlive, Pending, Sleep, answered};
+use super::{Handle, KeepAlive, Pending, Sleep, Yielding, answered};
 use crate::api::watch::{WatchEvent, WatchState};
 
 /// How long one request to the node waits for an update.
@@ -36,6 +36,7 @@ pub struct Watcher<U = Update> {
     state: WatchState,
     handle: Handle,
     waiting: Waiting,
+    yielding: Yielding,
     convert: fn(Update) -> U,
     keeps: KeepAlive,
 }
@@ -54,6 +55,7 @@ impl Watcher {
             state,
             handle: handle.clone(),
             waiting: Waiting::Nothing,
+            yielding: Yielding::default(),
             convert: |update| update,
             keeps: None,
         }
@@ -65,8 +67,8 @@ impl Watcher {
 
     /// Returns a watcher that passes each update through a function.
     pub(crate) fn converting<U>(self, convert: fn(Update) -> U) -> Watcher<U> {
-        let Watcher { state, handle, waiting, keeps, .. } = self;
-        Watcher { state, handle, waiting, convert, keeps }
+        let Watcher { state, handle, waiting, yielding, keeps, .. } = self;
+        Watcher { state, handle, waiting, yielding, convert, keeps }
     }
 }
 
@@ -131,7 +133,7 @@ impl<U> Watcher<U> {
                 return Poll::Ready(Some(event.map(self.convert)));
             }
             if self.state.end().is_some() {
-                return Poll::Ready(None);
+                return self.yielding.poll_end(context);
             }
             self.waiting = match &mut self.waiting {
                 Waiting::Nothing => {

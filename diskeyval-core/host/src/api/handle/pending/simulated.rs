@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use diskeyval_proto::Ticket;
 
-use super::{IMMEDIATE, Promise, Slot, State};
+use super::{Promise, Slot, State};
 
 /// Shows whether the [`Pending`](super::Pending) of a request was dropped.
 pub(crate) struct DropWatch(Option<Arc<Slot>>);
@@ -47,9 +47,4 @@ impl Promise {
         self.ticket = Some(ticket);
         DropWatch(self.slot.clone())
     }
-}
-
-/// Forgets how many immediate answers this thread has awaited.
-pub(crate) fn reset_yields() {
-    IMMEDIATE.set(0);
 }

@@ -1,9 +1,10 @@
 //! The cost of locks, their order, and how their holders learn of a loss.
 
+use std::assert_matches;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Expiry, Op, Read, Refusal};
+use diskeyval_proto::{Damage, Error, Expiry, FileName, Op, Read, Refusal};
 
 use super::*;
 use crate::api::lock_queue::{LockPlace, QueuePosition};
@@ -304,4 +305,56 @@ fn callers_that_give_up_leave_one_request_for_a_while() {
     world.advance(Duration::from_secs(61));
     assert_eq!(world.open.len(), 1, "only the holder watches");
     assert_eq!(Arc::strong_count(&other.shared), 2, "only the test and its world have the link");
+}
+
+#[test]
+fn a_campaign_ends_after_an_error_that_cannot_pass() {
+    let mut world = World::new(|_| ());
+    let handle = world.process();
+    let long_name = "l".repeat(Limits::default().max_key);
+    for (name, ttl) in [("l", Duration::from_millis(5)), (&long_name, TTL)] {
+        let mut campaign = handle.campaign(name, ttl);
+        assert_matches!(world.run_alone(campaign.next()), Some(Err(Error::Refused(_))));
+        assert_matches!(world.run_alone(campaign.next()), None);
+    }
+}
+
+#[test]
+fn a_campaign_pauses_and_goes_on_after_an_error_that_can_pass() {
+    let damage = Damage { file: FileName::Superblock, at: 0, what: String::new() };
+    for refusal in [None, Some(Refusal::LeaseFull), Some(Refusal::Damaged(damage))] {
+        let mut world = World::new(|limits| limits.state_bytes = Some(16 << 10));
+        let (handle, other) = (world.process(), world.process());
+        // Without a refusal of the test, other locks use up the quota.
+        let names = (0..).take_while(|_| refusal.is_none()).map(|number| format!("{number}"));
+        let locks: Vec<Lock> =
+            names.map_while(|name| world.run_alone(other.lock(name, TTL)).ok()).collect();
+        let mut campaign = handle.campaign("a name that needs more room", TTL);
+        let first = world.spawn(async move { (campaign.next().await, campaign) });
+        let mut attempts = 0;
+        while first.borrow().is_none() {
+            world.poll();
+            if let Some(refusal) = &refusal {
+                for (request, _, promise) in handle.shared.take_requests() {
+                    promise.answer(Ok(request.refused(refusal.clone().into())));
+                }
+            }
+            attempts += 1;
+            assert!(attempts < 1000, "the error is reported");
+            world.time.fetch_add(10_000_000, Ordering::Relaxed);
+            world.tasks.iter().for_each(|task| task.is_woken.clone().wake());
+            world.turn();
+        }
+        assert!(world.now() >= Instant::ZERO + BUDGET, "it does not spin");
+        let (error, mut campaign) = first.take().expect("it has ended");
+        match (error, refusal) {
+            (Some(Err(Error::Refused(why))), Some(refusal)) => assert_eq!(why, refusal),
+            (error, _) => {
+                assert_matches!(error, Some(Err(Error::Refused(Refusal::OutOfMemory { .. }))));
+            }
+        }
+        drop(locks);
+        world.settle();
+        assert_matches!(world.run(async move { campaign.next().await }), Some(Ok(_)));
+    }
 }

@@ -15,7 +15,7 @@ use diskeyval_proto::internal::{Lookup, RangeLookup, RangeQuery, mutate};
 use diskeyval_proto::{Error, Instant, KeyRange, Read, Request, Versioned};
 
 use super::state::{State, Stored};
-use crate::api::handle::{Handle, answered};
+use crate::api::handle::{Handle, answered, yield_if_due};
 
 /// What the function has asked for, and a client has not fetched yet.
 #[derive(Default)]
@@ -152,6 +152,10 @@ impl Reader {
                 handle.until(end).view_with(self.next_read()).await?,
             )));
         };
+        if asked.is_empty() && self.ranges.is_empty() {
+            // Nothing is fetched, and the function may fail or end without a request.
+            yield_if_due().await;
+        }
         let keys: Vec<Bytes> = asked.iter().cloned().collect();
         let mut optional = optional().difference(asked).cloned().collect();
         loop {
