@@ -1,9 +1,13 @@
 //! Changes of the members: which are requested, and which nodes can be spared meanwhile.
 //!
-//! The members that any log contains may be the ones that a leader uses. A node can be spared if,
-//! without it, each of these sets (and each half of a joint configuration) has a majority that has
-//! lost no state. The same holds for the sets of voters that were requested and may still be put in
-//! force.
+//! A node may lose its state only if all of these hold:
+//!
+//! 1. If it is an initial member, a majority of those still remembers the cluster. The others could
+//!    bootstrap a second one.
+//! 2. Each set of voters that was requested, and may still be put in force, keeps a majority.
+//! 3. So do the voters in any node's log, and each half of a joint configuration: a leader may use
+//!    any of them.
+//! 4. It is a learner in no log. It could be promoted before any node notices its loss.
 
 use core::time::Duration;
 
@@ -11,12 +15,16 @@ use diskeyval_core::{Incarnation, Member, MemberChange, NodeId, Request};
 use diskeyval_proto::inspect::Members;
 
 use super::process_runs::Death;
-use super::{Node, Undo, World, options};
+use super::{Undo, World, options};
+use crate::schedule::plan::Reshape;
 use crate::schedule::steps::Change;
 use crate::trace::notes::name;
 
 /// The longest that a change may take. It is over when the recovery phase has settled.
 const CHANGE_WITHIN: Duration = Duration::from_secs(3);
+
+/// A member, and the incarnation that was admitted under its id.
+type Seat = (NodeId, Option<Incarnation>);
 
 impl World<'_> {
     /// Returns the address at which others reach a node.
@@ -43,7 +51,7 @@ impl World<'_> {
         self.start(node);
     }
 
-    /// Asks a node to change the members.
+    /// Asks a node to change the members, unless the run could not survive that change.
     pub(super) fn reshape(
         &mut self,
         asked: usize,
@@ -61,21 +69,11 @@ impl World<'_> {
         };
         let voters: Vec<NodeId> = engine
             .members()
-            .map_or(Vec::new(), |members| members.seats.into_iter().map(|(id, _)| id).collect());
+            .map_or_default(|members| members.seats.into_iter().map(|(id, _)| id).collect());
         let node = self.names[other].clone();
-        // The request may omit the address: the node then connects by itself.
-        let address = |node: &NodeId| {
-            let place = self.names.iter().position(|name| name == node)?;
-            with_addresses.then(|| self.address_of(place).parse().expect("a good address"))
-        };
-        let member = |node: &NodeId| Member { node: node.clone(), address: address(node) };
-        let reconfigure = |mut wanted: Vec<NodeId>| {
-            // The remaining voters have to be able to do without one.
-            for node in self.names.iter().cycle().skip(other).take(2 * self.names.len()) {
-                if wanted.len() < reshape.least && !wanted.contains(node) {
-                    wanted.push(node.clone());
-                }
-            }
+        let member = |node: &NodeId| self.member(node, with_addresses);
+        let reconfigure = |wanted: Vec<NodeId>| {
+            let wanted = self.filled_up(wanted, reshape.least, other);
             MemberChange::Reconfigure { members: wanted.iter().map(member).collect() }
         };
         let change = match change {
@@ -84,27 +82,14 @@ impl World<'_> {
             }
             Change::AddLearner => MemberChange::AddLearner { member: member(&node) },
             Change::Promote => MemberChange::Promote { node },
+            Change::Remove if voters.contains(&node) && !reshape.may_remove_voters() => return,
             Change::Remove => MemberChange::Remove { node },
             Change::AddVoter if voters.contains(&node) => reconfigure(voters.clone()),
             Change::AddVoter => reconfigure(voters.iter().cloned().chain([node]).collect()),
         };
-        if let MemberChange::Remove { node } = &change
-            && reshape.least > 1
-            && voters.contains(node)
-        {
-            return;
-        }
-        let wanted: Vec<NodeId> = match &change {
-            MemberChange::Reconfigure { members } => {
-                members.iter().map(|member| member.node.clone()).collect()
-            }
-            MemberChange::Promote { node } => {
-                voters.iter().filter(|id| *id != node).chain([node]).cloned().collect()
-            }
-            _ => Vec::new(),
-        };
+        let wanted = requested_voters(&change, &voters);
         // A node that has not detected its damage yet would be counted as an ordinary voter.
-        if reshape.least > 2 && !self.keeps_majority(&wanted, None) {
+        if reshape.may_lose_state() && !self.keeps_majority(&wanted, None) {
             return;
         }
         self.asked_for.push((self.now + CHANGE_WITHIN, wanted));
@@ -115,11 +100,30 @@ impl World<'_> {
             MemberChange::Promote { .. } => "members: promote",
             _ => "members: remove",
         });
-        self.ask(
-            asked,
-            Request::ChangeMembers { change },
-            lasting.max(CHANGE_WITHIN / 4).min(CHANGE_WITHIN),
-        );
+        let timeout = lasting.clamp(CHANGE_WITHIN / 4, CHANGE_WITHIN);
+        self.ask(asked, Request::ChangeMembers { change }, timeout);
+    }
+
+    /// Returns a member for a request. Without an address, the node connects by itself.
+    fn member(&self, id: &NodeId, with_address: bool) -> Member {
+        let node = self.nodes_named(id).next().filter(|_| with_address);
+        let address = node.map(|node| self.address_of(node).parse().expect("a good address"));
+        Member { node: id.clone(), address }
+    }
+
+    /// Adds nodes, from the number `first` on, until there are `least` voters.
+    fn filled_up(&self, mut voters: Vec<NodeId>, least: usize, first: usize) -> Vec<NodeId> {
+        for id in self.names.iter().cycle().skip(first).take(self.names.len()) {
+            if voters.len() < least && !voters.contains(id) {
+                voters.push(id.clone());
+            }
+        }
+        voters
+    }
+
+    /// Returns the nodes that use an id: one, or the first node and its twin.
+    fn nodes_named(&self, id: &NodeId) -> impl Iterator<Item = usize> {
+        (0..self.names.len()).filter(move |node| self.names[*node] == *id)
     }
 
     /// Records the members in the log of a node, for when it is down.
@@ -147,68 +151,6 @@ impl World<'_> {
         self.see_members_of_replica(node);
     }
 
-    /// Returns whether the requested voters still have a majority if `node` loses its state, too.
-    fn keeps_majority(&self, wanted: &[NodeId], node: Option<usize>) -> bool {
-        let is_lost = |other: usize, this: &Node| {
-            // A new node gets the state before its vote. An initial member has its vote before it
-            // ever starts.
-            let is_new =
-                other >= self.setting.founders() && !this.was_reset && this.incarnation.is_none();
-            let is_fresh = is_new && !this.has_damaged_disk;
-            node == Some(other) || !(this.is_whole() || is_fresh)
-        };
-        let is_whole = |id: &&NodeId| {
-            let mut lives =
-                self.nodes.iter().enumerate().filter(|(other, _)| self.names[*other] == **id);
-            !lives.any(|(other, this)| is_lost(other, this))
-        };
-        wanted.is_empty() || wanted.iter().filter(is_whole).count() > wanted.len() / 2
-    }
-
-    /// Returns whether the cluster can do without the state of a node while the members change.
-    pub(super) fn can_lose_state_during_changes(&self, node: usize) -> bool {
-        let Some(reshape) = self.setting.reshape.filter(|reshape| reshape.least > 2) else {
-            return false;
-        };
-        let knows = |other: usize| {
-            let this = &self.nodes[other];
-            other != node && this.is_whole() && !(self.setting.memory && this.stopping)
-        };
-        // Initial members that have lost their state could bootstrap a second cluster. They must
-        // not be a majority.
-        let founders = self.nodes.len() - reshape.spare;
-        let remember =
-            (0..founders).filter(|other| knows(*other) && !self.nodes[*other].was_reset).count();
-        if node < founders && remember <= founders / 2 {
-            return false;
-        }
-        // If two processes use one name, the leader may be about to unbind the member slot of the
-        // silent one, and may not know yet that a third node has lost its disk. Until the slot is
-        // bound again, all other voters of three are needed.
-        let is_shared =
-            |name: &NodeId| self.names.iter().filter(|other| *other == name).count() > 1;
-        let is_bound = |(id, bound): &(NodeId, Option<Incarnation>)| {
-            let is_it = |other: &usize| {
-                self.names[*other] == *id && *bound == self.nodes[*other].incarnation
-            };
-            let life = (0..self.nodes.len()).find(is_it);
-            bound.is_some() && !is_shared(id) && life.is_some_and(knows)
-        };
-        let can_spare = |seats: &[(NodeId, Option<Incarnation>)]| {
-            seats.is_empty() || seats.iter().filter(|seat| is_bound(seat)).count() > seats.len() / 2
-        };
-        let known: Vec<&Members> =
-            self.nodes.iter().filter_map(|this| this.members.as_ref()).collect();
-        // A learner that is gone may be promoted to voter before any node notices.
-        let learns =
-            |members: &&Members| members.learners.iter().any(|(id, _)| *id == self.names[node]);
-        let mut asked_for = self.asked_for.iter().filter(|(until, _)| *until >= self.now);
-        !known.is_empty()
-            && asked_for.all(|(_, wanted)| self.keeps_majority(wanted, Some(node)))
-            && !known.iter().any(learns)
-            && known.iter().all(|members| can_spare(&members.seats) && can_spare(&members.outgoing))
-    }
-
     /// Another process under this name was admitted. This one ends, and restarts without data.
     pub(super) fn was_superseded(&mut self, node: usize) {
         self.coverage.count("seat: bound to another process, and the former one ended");
@@ -228,15 +170,102 @@ impl World<'_> {
         // be a member.
         let learners = members.learners.iter().filter(|(_, bound)| bound.is_some());
         let all = members.seats.iter().chain(learners);
-        let is_it = |place: &usize, (id, bound): &(NodeId, Option<Incarnation>)| {
-            self.names[*place] == *id
-                && (bound.is_none() || *bound == self.nodes[*place].incarnation)
-        };
-        let any = |seat| (0..self.nodes.len()).find(|place| is_it(place, seat));
-        let places = all.filter_map(|seat| {
-            any(seat).or_else(|| self.names.iter().position(|name| *name == seat.0))
-        });
-        let belong = places.filter(|place| !self.nodes[*place].forces_new_cluster);
+        let nodes = all.filter_map(|seat| self.node_in(seat));
+        let belong = nodes.filter(|node| !self.nodes[*node].forces_new_cluster);
         engine.is_ready().then(|| belong.collect())
     }
+
+    /// Returns the node with the incarnation of a seat, or else the first one with its id.
+    fn node_in(&self, (id, bound): &Seat) -> Option<usize> {
+        let is_bound = |node: &usize| bound.is_some() && *bound == self.nodes[*node].incarnation;
+        self.nodes_named(id).find(is_bound).or_else(|| self.nodes_named(id).next())
+    }
+}
+
+/// # Which nodes can be spared
+impl World<'_> {
+    /// Returns whether the cluster can do without the state of a node while the members change.
+    pub(super) fn can_lose_state_during_changes(&self, node: usize) -> bool {
+        let Some(reshape) = self.setting.reshape.filter(|reshape| reshape.may_lose_state()) else {
+            return false;
+        };
+        let known: Vec<&Members> =
+            self.nodes.iter().filter_map(|this| this.members.as_ref()).collect();
+        let mut requested = self.asked_for.iter().filter(|(until, _)| *until >= self.now);
+        !self.could_bootstrap_again_without(node, reshape)
+            && !known.is_empty()
+            && requested.all(|(_, wanted)| self.keeps_majority(wanted, Some(node)))
+            && known.iter().all(|members| self.can_spare(members, node))
+    }
+
+    /// Rule 1.
+    fn could_bootstrap_again_without(&self, lost: usize, reshape: Reshape) -> bool {
+        let founders = self.nodes.len() - reshape.spare;
+        let remembering = (0..founders).filter(|node| {
+            *node != lost && self.keeps_state(*node) && !self.nodes[*node].was_reset
+        });
+        lost < founders && !is_majority(remembering.count(), founders)
+    }
+
+    /// Rule 2: returns whether requested voters have a majority, even if `lost` loses its state.
+    fn keeps_majority(&self, wanted: &[NodeId], lost: Option<usize>) -> bool {
+        let will_have_state = |node: usize| {
+            Some(node) != lost && (self.nodes[node].is_whole() || self.is_intact_newcomer(node))
+        };
+        let intact = wanted.iter().filter(|id| self.nodes_named(id).all(will_have_state));
+        wanted.is_empty() || is_majority(intact.count(), wanted.len())
+    }
+
+    /// Rules 3 and 4, for the members in one log.
+    fn can_spare(&self, members: &Members, lost: usize) -> bool {
+        let keeps_majority = |seats: &[Seat]| {
+            let reliable = seats.iter().filter(|seat| self.is_reliable_without(seat, lost));
+            seats.is_empty() || is_majority(reliable.count(), seats.len())
+        };
+        let is_learner = members.learners.iter().any(|(id, _)| *id == self.names[lost]);
+        keeps_majority(&members.seats) && keeps_majority(&members.outgoing) && !is_learner
+    }
+
+    /// Returns whether a voter counts for a majority once `lost` has lost its state.
+    ///
+    /// If two processes use one id, the leader may be about to unbind the seat of the silent one,
+    /// and may not know yet that a third node has lost its disk. So such a seat does not count.
+    fn is_reliable_without(&self, (id, bound): &Seat, lost: usize) -> bool {
+        let mut named = self.nodes_named(id);
+        let (Some(node), None) = (named.next(), named.next()) else { return false };
+        let is_bound = bound.is_some() && *bound == self.nodes[node].incarnation;
+        is_bound && node != lost && self.keeps_state(node)
+    }
+
+    /// Returns whether a node is a member with all its state, and is not about to lose it.
+    fn keeps_state(&self, node: usize) -> bool {
+        let this = &self.nodes[node];
+        this.is_whole() && !(self.setting.memory && this.stopping)
+    }
+
+    /// Returns whether a node still has to join, and so gets the state before its vote. An initial
+    /// member has its vote before it ever starts.
+    fn is_intact_newcomer(&self, node: usize) -> bool {
+        let this = &self.nodes[node];
+        let is_new =
+            node >= self.setting.founders() && !this.was_reset && this.incarnation.is_none();
+        is_new && !this.has_damaged_disk
+    }
+}
+
+/// Returns the voters after a change, or none if it adds no voter and replaces none.
+fn requested_voters(change: &MemberChange, voters: &[NodeId]) -> Vec<NodeId> {
+    match change {
+        MemberChange::Reconfigure { members } => {
+            members.iter().map(|member| member.node.clone()).collect()
+        }
+        MemberChange::Promote { node } => {
+            voters.iter().filter(|id| *id != node).chain([node]).cloned().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn is_majority(some: usize, all: usize) -> bool {
+    some > all / 2
 }

@@ -495,9 +495,9 @@ fn draw_fault_kinds(choices: &mut Choices<'_>, setting: &Setting) -> Vec<Fault> 
         Fault::Reshape | Fault::Recover | Fault::Renew | Fault::OldProgram => false,
         // Few runs have clients outside the cluster.
         Fault::LostClients | Fault::PausedClient => false,
-        Fault::Wipe => setting.reshape.is_none_or(|reshape| reshape.least > 2),
+        Fault::Wipe => setting.reshape.is_none_or(Reshape::may_lose_state),
         fault if DAMAGE.contains(fault) => {
-            is_damaged && setting.reshape.is_none_or(|reshape| reshape.least > 2)
+            is_damaged && setting.reshape.is_none_or(Reshape::may_lose_state)
         }
         fault => fails || !FAILURES.contains(fault),
     };

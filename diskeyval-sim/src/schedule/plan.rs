@@ -200,6 +200,18 @@ pub struct Reshape {
     pub twin: bool,
 }
 
+impl Reshape {
+    /// Returns whether nodes may lose their state: there are always enough voters to spare one.
+    pub(crate) fn may_lose_state(self) -> bool {
+        self.least >= 3
+    }
+
+    /// Returns whether voters are removed one by one, which can leave a single one.
+    pub(crate) fn may_remove_voters(self) -> bool {
+        self.least <= 1
+    }
+}
+
 /// What happens to the nodes outside the core in the recovery phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rest {

@@ -89,21 +89,21 @@ pub(crate) enum Sent {
 
 /// The result of a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Told {
+pub(crate) enum WriteResult {
     Command(Outcome),
     Batch(BatchResult),
 }
 
-impl Told {
+impl WriteResult {
     pub(crate) fn revision(&self) -> u64 {
         match self {
-            Told::Command(outcome) => outcome.revision(),
-            Told::Batch(result) => result.revision,
+            WriteResult::Command(outcome) => outcome.revision(),
+            WriteResult::Batch(result) => result.revision,
         }
     }
 
     fn matches(&self, model: &Outcome) -> bool {
-        matches!(self, Told::Command(outcome) if outcome == model)
+        matches!(self, WriteResult::Command(outcome) if outcome == model)
     }
 }
 
@@ -117,7 +117,7 @@ pub(crate) struct Decision {
     pub(crate) sent: Sent,
     pub(crate) outcome: Decided,
     /// Whether a client got this outcome.
-    pub(crate) told: bool,
+    pub(crate) is_answered: bool,
 }
 
 impl StoreModel {
@@ -186,7 +186,11 @@ impl StoreModel {
     }
 
     /// Continues with this state as a new cluster of one node, at another revision.
-    pub(crate) fn leap(&mut self, revision: u64, alone: (NodeId, Option<Incarnation>)) {
+    pub(crate) fn continue_as_new_cluster(
+        &mut self,
+        revision: u64,
+        alone: (NodeId, Option<Incarnation>),
+    ) {
         self.applied = revision;
         self.seats = vec![alone];
     }
@@ -242,7 +246,7 @@ impl StoreModel {
             is_of_client: client.as_ref().is_some_and(|client| client.number.is_some()),
             sent,
             outcome,
-            told: false,
+            is_answered: false,
         })
     }
 
@@ -399,10 +403,10 @@ pub(crate) enum Decided {
 
 impl Decided {
     /// Returns whether this is what a client was told about the write in an entry.
-    pub(crate) fn is(&self, told: &Told, index: u64) -> bool {
+    pub(crate) fn is(&self, answered: &WriteResult, index: u64) -> bool {
         match self {
-            Decided::Command(outcome) => told.matches(outcome),
-            Decided::Batch(results) => matches!(told, Told::Batch(result) if
+            Decided::Command(outcome) => answered.matches(outcome),
+            Decided::Batch(results) => matches!(answered, WriteResult::Batch(result) if
                 result.revision == index
                     && batch::fits(results, result)
                     && result.applied == results.iter().all(OpResult::is_applied)),
@@ -428,10 +432,10 @@ pub(crate) fn id_of(sent: &Sent) -> Option<WriteId> {
 }
 
 /// Returns whether a client was told that its write has not set its first value.
-pub(crate) fn is_without_effect(sent: &Sent, told: &Told) -> bool {
-    match told {
-        Told::Command(outcome) => matches!(outcome, Outcome::Mismatch { .. }),
-        Told::Batch(result) => !batch::has_set_its_value(sent, &result.results),
+pub(crate) fn is_without_effect(sent: &Sent, answered: &WriteResult) -> bool {
+    match answered {
+        WriteResult::Command(outcome) => matches!(outcome, Outcome::Mismatch { .. }),
+        WriteResult::Batch(result) => !batch::has_set_its_value(sent, &result.results),
     }
 }
 

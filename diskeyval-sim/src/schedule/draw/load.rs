@@ -185,7 +185,7 @@ fn draw_overload(
         let (at, one) =
             (begin + lasting * between(choices, 0, 7) / 10, draw_target(choices, setting));
         let lasting = millis(choices, 300, 2_000);
-        let may_wipe = setting.reshape.is_none_or(|reshape| reshape.least > 2);
+        let may_wipe = setting.reshape.is_none_or(|reshape| reshape.may_lose_state());
         let fault = match choices.below(6) {
             0 if may_wipe => Fault::Wipe,
             1 => Fault::Crash,

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use diskeyval_core::{Answer, Error, Read, Refusal, Request, Ticket, View, Watched};
 use diskeyval_proto::internal::SmallMap;
 
-use super::{Asked, Clients, Sent, Then, Told, is_without_effect};
+use super::reads::Found;
+use super::{Asked, Clients, Invocation, rules};
 use crate::rules::invariants::findings::Findings;
+use crate::rules::invariants::store::{Sent, WriteId, WriteResult, id_of, is_without_effect};
 
 /// The clients, by their numbers.
 #[derive(Clone, Debug, Default, Hash)]
@@ -15,7 +17,7 @@ pub(super) struct Outside {
     /// The latest state that each process has seen.
     seen: SmallMap<u64, u64>,
     /// Writes of each with an unknown outcome: their values, by request number.
-    unknown_outcomes: BTreeMap<u64, BTreeMap<u64, super::WriteId>>,
+    unknown_outcomes: BTreeMap<u64, BTreeMap<u64, WriteId>>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -23,29 +25,29 @@ pub(in crate::rules::invariants) struct Pending {
     client: u64,
     /// The number of this request, and that of the oldest write of the client that was pending at
     /// the time, which may be this one.
-    question: u64,
+    number: u64,
     oldest: u64,
     asked: Asked,
-    then: Then,
+    invocation: Invocation,
     /// The latest state that this client had seen.
     seen: u64,
 }
 
 impl Clients {
     pub(crate) fn client_asked(&mut self, client: u64, ticket: Ticket, request: &Request) {
-        let (asked, then) = self.note_request(request);
+        let (asked, invocation) = self.note_request(request);
         if let Asked::Write(sent) = &asked
-            && let Some(fate) = super::id_of(sent).and_then(|id| self.fates.get_mut(&id))
+            && let Some(record) = id_of(sent).and_then(|id| self.write_records.get_mut(&id))
         {
-            fate.is_from_outside = true;
+            record.is_from_outside = true;
         }
         let seen = self.seen_by(client);
-        let question = self.questions;
-        self.questions += 1;
-        let of_it = self.outside.pending.values().filter(|pending| pending.client == client);
-        let writes = of_it.filter(|pending| matches!(pending.asked, Asked::Write(_)));
-        let oldest = writes.map(|pending| pending.question).min().unwrap_or(question);
-        let pending = Pending { client, question, oldest, asked, then, seen };
+        let number = self.requests;
+        self.requests += 1;
+        let own = self.outside.pending.values().filter(|pending| pending.client == client);
+        let writes = own.filter(|pending| matches!(pending.asked, Asked::Write(_)));
+        let oldest = writes.map(|pending| pending.number).min().unwrap_or(number);
+        let pending = Pending { client, number, oldest, asked, invocation, seen };
         self.outside.pending.insert(ticket, pending);
     }
 
@@ -58,7 +60,7 @@ impl Clients {
     /// has seen nothing.
     pub(crate) fn client_ended(&mut self, client: u64) {
         for (_, pending) in self.client_leaves(client) {
-            self.outside.is_unknown(&pending);
+            self.outside.note_unknown(&pending);
         }
         // Without an instance, the next process settles nothing.
         if crate::schedule::REPLICA_CLIENTS.contains(&client) {
@@ -77,13 +79,13 @@ impl Clients {
     pub(crate) fn client_enters(&mut self, requests: Vec<(Ticket, Pending)>) {
         for (ticket, pending) in requests {
             if let Asked::Write(sent) = &pending.asked
-                && let Some(id) = super::id_of(sent)
+                && let Some(id) = id_of(sent)
             {
-                let fate = self.fates.entry(id).or_default();
-                (fate.asked, fate.is_from_outside) = (fate.asked.max(1), true);
+                let record = self.write_records.entry(id).or_default();
+                (record.asked, record.is_from_outside) = (record.asked.max(1), true);
             }
-            let then = Then { seen: 0, committed: 0 };
-            self.outside.pending.insert(ticket, Pending { then, seen: 0, ..pending });
+            let invocation = Invocation::default();
+            self.outside.pending.insert(ticket, Pending { invocation, seen: 0, ..pending });
         }
     }
 
@@ -95,19 +97,23 @@ impl Clients {
         findings: &mut Findings,
     ) {
         let Some(pending) = self.outside.pending.remove(&ticket) else {
-            return findings
-                .broken("V2", || format!("c{client} answers the request {ticket} again"));
+            return findings.broken(rules::ONE_ANSWER, || {
+                format!("c{client} answers the request {ticket} again")
+            });
         };
         let seen = match (&pending.asked, answer) {
-            (Asked::Write(sent), Answer::Batched(result)) => {
-                self.client_has_written(&pending, sent, result.clone().map(Told::Batch), findings)
-            }
+            (Asked::Write(sent), Answer::Batched(result)) => self.client_has_written(
+                &pending,
+                sent,
+                result.clone().map(WriteResult::Batch),
+                findings,
+            ),
             (Asked::Get(key, read), Answer::Read(Ok(found))) => {
                 let from = pending.oldest_state(*read);
                 let at = self.store.found_at(key, found.as_ref(), from, self.store.applied());
                 if at.is_none() {
-                    findings.broken("C2", || {
-                        let found = super::Found(found.as_ref());
+                    findings.broken(rules::CLIENT_MONOTONIC_READS, || {
+                        let found = Found(found.as_ref());
                         format!(
                             "c{client} reads {found}, but no state from {from} on has this value"
                         )
@@ -125,7 +131,7 @@ impl Clients {
             (Asked::View(read), Answer::Viewed(Ok(view))) => {
                 let from = pending.oldest_state(*read);
                 if view.revision() < from || !self.has_been(view) {
-                    findings.broken("C2", || {
+                    findings.broken(rules::CLIENT_MONOTONIC_READS, || {
                         let revision = view.revision();
                         format!(
                             "c{client} gets other keys than those of revision {revision}, or \
@@ -140,7 +146,7 @@ impl Clients {
                 Answer::Watched(Ok(Watched::Updates { updates, position })),
             ) => {
                 if !self.are_all_updates(range, *after, updates, *position) {
-                    findings.broken("W1", || {
+                    findings.broken(rules::EVERY_UPDATE, || {
                         let revisions: Vec<u64> =
                             updates.iter().map(|update| update.revision).collect();
                         format!(
@@ -154,7 +160,9 @@ impl Clients {
             (Asked::Watch(_, after), Answer::Watched(Err(error)))
                 if !matches!(error, Error::Refused(Refusal::Stopped)) =>
             {
-                findings.broken("W3", || format!("c{client} ends a watch after {after}: {error}"));
+                findings.broken(rules::CLIENT_WATCH_LASTS, || {
+                    format!("c{client} ends a watch after {after}: {error}")
+                });
                 None
             }
             _ => None,
@@ -177,34 +185,34 @@ impl Clients {
         &mut self,
         pending: &Pending,
         sent: &Sent,
-        result: Result<Told, Error>,
+        result: Result<WriteResult, Error>,
         findings: &mut Findings,
     ) -> Option<u64> {
         let has_no_effect = match &result {
-            Ok(told) => is_without_effect(sent, told),
+            Ok(answered) => is_without_effect(sent, answered),
             Err(error) => matches!(error, Error::Refused(_)),
         };
         self.note_effect(has_no_effect, sent, findings);
         match &result {
             Ok(_) => {
                 let settled = self.outside.settle(pending);
-                self.are_settled(settled.into_values());
+                self.mark_settled(settled.into_values());
             }
-            Err(Error::Unknown(_)) => self.outside.is_unknown(pending),
+            Err(Error::Unknown(_)) => self.outside.note_unknown(pending),
             Err(Error::Refused(_)) => {}
         }
-        let told = result.ok()?;
-        let (client, revision) = (pending.client, told.revision());
-        let is_later = revision > pending.then.committed;
+        let answered = result.ok()?;
+        let (client, revision) = (pending.client, answered.revision());
+        let is_later = revision > pending.invocation.committed;
         let decision = self.store.decision(revision).filter(|decision| {
             is_later
-                && !decision.told
+                && !decision.is_answered
                 && sent.is_logged_as(&decision.sent)
-                && decision.outcome.is(&told, revision)
+                && decision.outcome.is(&answered, revision)
         });
         match decision {
-            Some(decision) => decision.told = true,
-            None => findings.broken("C1", || {
+            Some(decision) => decision.is_answered = true,
+            None => findings.broken(rules::CLIENT_AT_MOST_ONCE, || {
                 format!(
                     "c{client} gets a result of revision {revision}, where its write did not take \
                      effect"
@@ -217,17 +225,17 @@ impl Clients {
 
 impl Outside {
     /// Notes that the outcome of a write is unknown.
-    fn is_unknown(&mut self, pending: &Pending) {
+    fn note_unknown(&mut self, pending: &Pending) {
         if let Asked::Write(sent) = &pending.asked
-            && let Some(id) = super::id_of(sent)
+            && let Some(id) = id_of(sent)
         {
-            let of_it = self.unknown_outcomes.entry(pending.client).or_default();
-            of_it.insert(pending.question, id);
+            let own = self.unknown_outcomes.entry(pending.client).or_default();
+            own.insert(pending.number, id);
         }
     }
 
     /// Returns the writes with an unknown outcome that came before a write that was now answered.
-    fn settle(&mut self, pending: &Pending) -> BTreeMap<u64, super::WriteId> {
+    fn settle(&mut self, pending: &Pending) -> BTreeMap<u64, WriteId> {
         let Some(unknown) = self.unknown_outcomes.get_mut(&pending.client) else {
             return BTreeMap::new();
         };
@@ -239,6 +247,6 @@ impl Outside {
 impl Pending {
     /// Returns the oldest state that may be read.
     fn oldest_state(&self, read: Read) -> u64 {
-        self.seen.max(self.then.oldest_state(read))
+        self.seen.max(self.invocation.oldest_state(read))
     }
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use diskeyval_core::{Read, Versioned};
 
-use super::{Clients, Found, Life, Then};
+use super::{Clients, Invocation, ProcessRun, rules};
 use crate::rules::invariants::findings::Findings;
 use crate::trace::notes::name;
 
@@ -17,10 +17,10 @@ impl Clients {
         found: Option<&Versioned>,
         findings: &mut Findings,
     ) {
-        self.lives[node].before = self.lives[node].applied;
+        self.process_runs[node].before = self.process_runs[node].applied;
         self.read(
             node,
-            Then { seen: self.seen, committed: self.store.applied() },
+            Invocation { seen: self.seen, committed: self.store.applied() },
             key,
             read,
             found,
@@ -31,17 +31,17 @@ impl Clients {
     pub(super) fn read(
         &mut self,
         node: usize,
-        then: Then,
+        invocation: Invocation,
         key: &Bytes,
         read: Read,
         found: Option<&Versioned>,
         findings: &mut Findings,
     ) {
-        let Life { before, applied, .. } = self.lives[node];
+        let ProcessRun { before, applied, .. } = self.process_runs[node];
         // A node answers reads from its own state, which never goes back and includes the writes
         // that it has answered.
         if self.store.found_at(key, found, before, applied).is_none() {
-            findings.broken("E7", || {
+            findings.broken(rules::OWN_STATE, || {
                 let node = name(node);
                 format!(
                     "{node} reads {}, which differs from its state at {before} to {applied}",
@@ -50,9 +50,9 @@ impl Clients {
             });
         }
         if let Read::AtLeast(_) = read {
-            let from = then.oldest_state(read);
+            let from = invocation.oldest_state(read);
             if self.store.found_at(key, found, from, self.store.applied()).is_none() {
-                findings.broken("E8", || {
+                findings.broken(rules::SEES_COMMITTED, || {
                     format!(
                         "{} reads {}, which is older than the revision {from} that was asked for",
                         name(node),
@@ -61,10 +61,11 @@ impl Clients {
                 });
             }
         } else if read != Read::Local {
-            let (Then { seen, committed: before }, committed) = (then, self.store.applied());
+            let (Invocation { seen, committed: before }, committed) =
+                (invocation, self.store.applied());
             match self.store.found_at(key, found, seen, committed) {
                 Some(at) => self.seen = self.seen.max(at),
-                None => findings.broken("E1", || {
+                None => findings.broken(rules::LINEARIZABLE, || {
                     format!(
                         "{} reads {}, but {seen} was visible before the read started, and no \
                          state from there to {committed} has this value",
@@ -76,7 +77,7 @@ impl Clients {
             if self.store.found_at(key, found, before, committed).is_none() {
                 // A leader that a majority has confirmed knows everything that is committed,
                 // whether any client has seen it or not.
-                findings.broken("E8", || {
+                findings.broken(rules::SEES_COMMITTED, || {
                     let node = name(node);
                     format!(
                         "{node} reads {}, but {before} was committed before the request",
@@ -84,6 +85,18 @@ impl Clients {
                     )
                 });
             }
+        }
+    }
+}
+
+/// Formats the result of a read.
+pub(super) struct Found<'f>(pub(super) Option<&'f Versioned>);
+
+impl core::fmt::Display for Found<'_> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        match self.0 {
+            Some(found) => write!(f, "a value of revision {}", found.revision),
+            None => f.write_str("that there is none"),
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Shows that every rule about answers and events can be violated, with hand-made answers of two
 //! nodes.
 
-use diskeyval_core::{ClusterId, Command, Incarnation, Outcome, Refusal};
+use diskeyval_core::{
+    Change, ClusterId, Command, Event, Incarnation, Outcome, Refusal, Update, Versioned,
+};
 use diskeyval_proto::inspect::What;
 
 use super::*;
@@ -273,8 +275,8 @@ fn e5_a_mismatch_has_no_effect() {
     script.answer(0, ticket, &Answer::Written(Ok(Outcome::Mismatch { revision: 4, actual: 1 })));
     // The answer does not match the entry, and the write took effect.
     script.breaks("E3");
-    let fate = *script.clients.fates.values().next().expect("one write");
-    script.clients.check_fate(fate, &mut script.findings);
+    let record = *script.clients.write_records.values().next().expect("one write");
+    script.clients.check_effects(record, &mut script.findings);
     script.breaks("E5");
 }
 

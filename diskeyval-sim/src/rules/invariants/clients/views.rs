@@ -7,12 +7,12 @@ use diskeyval_core::{Backup, BackupReader, BackupStream, Page, Read, Scan, View}
 use diskeyval_proto::internal::SmallMap;
 use xxhash_rust::xxh3::Xxh3DefaultBuilder;
 
-use super::{Clients, Life, Then};
+use super::{Clients, Invocation, ProcessRun, rules};
 use crate::rules::invariants::findings::Findings;
 use crate::trace::notes::name;
 
 /// Reads the bytes of a backup, if they are right.
-pub(super) fn read_again(backup: &BackupStream) -> Option<Backup> {
+fn read_again(backup: &BackupStream) -> Option<Backup> {
     let mut reader = BackupReader::default();
     for piece in backup.clone() {
         reader.push(&piece.ok()?).ok()?;
@@ -34,12 +34,13 @@ impl Clients {
     pub(super) fn check_view(
         &mut self,
         node: usize,
-        then: Then,
+        invocation: Invocation,
         read: Read,
         view: &View,
         findings: &mut Findings,
     ) {
-        let (Life { before, applied, .. }, revision) = (self.lives[node], view.revision());
+        let (ProcessRun { before, applied, .. }, revision) =
+            (self.process_runs[node], view.revision());
         let is_right = view.iter().all(|(key, found)| {
             self.store.found_at(key, Some(found), revision, revision).is_some()
         });
@@ -47,7 +48,7 @@ impl Clients {
             || !is_right
             || view.len() != self.store.keys_at(revision)
         {
-            findings.broken("E7", || {
+            findings.broken(rules::OWN_STATE, || {
                 let node = name(node);
                 format!(
                     "{node} returns keys that differ from the state at revision {revision}; it \
@@ -55,14 +56,46 @@ impl Clients {
                 )
             });
         }
-        if revision < then.oldest_state(read) {
-            findings.broken("E8", || {
-                let (node, before) = (name(node), then.committed);
+        if revision < invocation.oldest_state(read) {
+            findings.broken(rules::SEES_COMMITTED, || {
+                let (node, before) = (name(node), invocation.committed);
                 format!(
                     "{node} returns its keys at revision {revision}, but {before} was committed \
                      before the request"
                 )
             });
+        }
+    }
+
+    /// Checks that a view has a revision that the node has applied in this turn.
+    pub(super) fn check_local_revision(&self, node: usize, view: &View, findings: &mut Findings) {
+        let (ProcessRun { before, applied, .. }, revision) =
+            (self.process_runs[node], view.revision());
+        if !(before..=applied).contains(&revision) {
+            findings.broken(rules::OWN_STATE, || {
+                let node = name(node);
+                format!(
+                    "{node} returns its keys at revision {revision}, but has applied \
+                             {before} to {applied}"
+                )
+            });
+        }
+    }
+
+    /// Checks that a backup can be read, and has the keys that a view would have.
+    pub(super) fn check_backup(
+        &mut self,
+        node: usize,
+        invocation: Invocation,
+        read: Read,
+        backup: &BackupStream,
+        findings: &mut Findings,
+    ) {
+        match read_again(backup) {
+            Some(backup) => self.check_view(node, invocation, read, &backup.view(), findings),
+            None => findings.broken(rules::OWN_STATE, || {
+                format!("{} creates a backup that cannot be read", name(node))
+            }),
         }
     }
 
@@ -103,7 +136,7 @@ impl Clients {
         let is_whole =
             page.next.is_some() || (page.pairs.len() + expected.count()) as u64 == page.count;
         if !(is_same_state && are_next && is_whole) {
-            findings.broken("C5", || {
+            findings.broken(rules::PAGES_OF_ONE_STATE, || {
                 let (revision, pairs) = (page.revision, page.pairs.len());
                 format!(
                     "{who} gets a page of {pairs} keys at revision {revision}, which does not \
