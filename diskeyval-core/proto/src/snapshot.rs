@@ -144,7 +144,8 @@ impl Snapshots {
         next.into_iter().chain(request).min()
     }
 
-    /// Handles a request for a snapshot. Returns `false` if there is no state yet.
+    /// Handles a request for a snapshot. Returns `false` if there is no cluster yet. In a new one,
+    /// the request waits for the entry after the genesis.
     pub(crate) fn ask(
         &mut self,
         ticket: Asker,
@@ -152,11 +153,11 @@ impl Snapshots {
         raft: &Raft,
         kv: &Machine,
     ) -> bool {
-        let has_state = raft.log().has_state();
-        if has_state {
+        let has_cluster = raft.log().has_state() || kv.applied() > Index(0);
+        if has_cluster {
             self.compaction.ask(ticket, kv.applied(), self.now + budget);
         }
-        has_state
+        has_cluster
     }
 
     /// Lets the node release the entries up to `up_to` from memory, since every member holds them.
