@@ -349,7 +349,6 @@ mutants! {
     RangeRevisionsAreNotChecked, "range-revisions-are-not-checked", "R1", "A commit checks only the number of keys in a range that was read.";
     HiddenKeyIsNotChecked, "hidden-key-is-not-checked", "R1", "A commit does not check the keys of a range that its own changes hide.";
     RangeOfAnotherState, "range-of-another-state", "R1", "A transaction of a client reads a range and a key at different revisions.";
-    SwapDropsCount, "swap-drops-count", "R1", "Beside an older program, a commit with a count is sent as a plain compare-and-set.";
     PredictedSumIsTrusted, "predicted-sum-is-trusted", "R2", "A chained transaction relies on the sum that it expects of its predecessor's addition.";
     RetryNamesOwnRevision, "retry-names-own-revision", "R3", "The retry of a client's append is answered with its own revision, and so with another key.";
     AppendsShareNumber, "appends-share-number", "R3", "All appends of a batch get the number 0.";

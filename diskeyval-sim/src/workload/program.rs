@@ -32,7 +32,6 @@
 //! State outside the cluster (mails that were sent, for example) is kept beside that map, and
 //! survives.
 
-use core::panic::RefUnwindSafe;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -215,10 +214,6 @@ pub struct Hands<'h, 'c> {
     pub(crate) next_ticket: &'h mut u64,
     pub(crate) wishes: &'h mut Vec<Wish>,
 }
-
-// Released programs may rely on this. Through a shared reference, a program only reads the
-// machines.
-impl RefUnwindSafe for Hands<'_, '_> {}
 
 /// The processes of a run, as far as a program sees them.
 pub(crate) trait Machines {

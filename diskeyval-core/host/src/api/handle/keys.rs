@@ -118,20 +118,9 @@ impl Handle {
         expect: Expect,
         value: impl IntoBytes,
     ) -> Result<Swap, Error> {
-        let (key, value) = (key.into_bytes(), value.into_bytes());
-        let set = Op::set(key.clone(), value.clone())
-            .expires(self.expiry.unwrap_or(Expiry::Keep))
-            .only_if(expect.clone());
-        let end = self.deadline();
-        match self.batch(set).await {
-            // Before all members are upgraded to batches, no key expires.
-            Err(Error::Refused(Refusal::NotYet { .. })) if self.expiry.is_none() => self
-                .until(end)
-                .submit(Command::compare_and_set(key, expect, value))
-                .await
-                .map(Swap::from),
-            result => with_lease(result).map(Swap::from),
-        }
+        let expiry = self.expiry.unwrap_or(Expiry::Keep);
+        let set = Op::set(key, value).expires(expiry).only_if(expect);
+        with_lease(self.batch(set).await).map(Swap::from)
     }
 }
 

@@ -25,13 +25,13 @@ use std::fmt;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Access, BatchResultExt, Change, Mutant, contended, is, whole};
-use diskeyval_proto::{Command, Error, Expiry, IntoBytes, OpResult, Refusal, Scan, Versioned};
+use diskeyval_proto::{Error, Expiry, IntoBytes, OpResult, Refusal, Scan, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Handle;
 use super::keys::with_lease;
-use crate::api::results::{Commit, Swap};
+use crate::api::results::Commit;
 use crate::api::typed::Encoding;
 pub(crate) use blind::key_in_the_way;
 use footprint::Footprint;
@@ -371,28 +371,12 @@ impl Handle {
             footprint.accesses.retain(|_, access| access.change.is_some());
             footprint.accesses.values_mut().for_each(|access| access.read = None);
         }
-        let end = self.deadline();
-        let swap = footprint.as_swap();
         let after = state.after(&footprint);
         let blind = footprint.blind_operations(self.expiry);
         let operations = footprint.into_operations(&blind)?;
         let first_blind = operations.len() - blind.len();
         let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
-        let result = match (written, swap) {
-            // Before all members are upgraded to batches, no key expires.
-            (
-                Err(Error::Refused(Refusal::NotYet { .. })),
-                Some((key, expect, Expiry::Keep, value)),
-            ) if !places.has_predecessor() => {
-                let swap =
-                    self.until(end).submit(Command::compare_and_set(key, expect, value)).await?;
-                return Ok(match Swap::from(swap) {
-                    Swap::Swapped { revision } => Ok(revision),
-                    _ => Err(Failure::Conflict(None)),
-                });
-            }
-            (written, _) => with_lease(written)?,
-        };
+        let result = with_lease(written)?;
         places.give_way(result.advised_pause());
         let has_failed = |result: &OpResult| !result.is_applied() && *result != OpResult::Skipped;
         let Some(place) = result.results.iter().position(has_failed) else {

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Access, Change, Mutant, appended_from, appended_key, is, mutate};
-use diskeyval_proto::{Expect, Expiry, KeyRange, MAX_OPERATIONS, Op, Refusal};
+use diskeyval_proto::internal::{Access, Mutant, appended_from, appended_key, is};
+use diskeyval_proto::{Expiry, KeyRange, MAX_OPERATIONS, Op, Refusal};
 
 #[derive(Default)]
 pub(super) struct Footprint {
@@ -91,22 +91,6 @@ impl Footprint {
                 |one: &KeyRange, other: &KeyRange| other.end().is_none_or(|end| one.start() < end);
             starts_before(range, &appended) && starts_before(&appended, range)
         })
-    }
-
-    /// Returns the key, the condition, the expiry and the new value, if the commit only replaces
-    /// the value of one key.
-    pub(super) fn as_swap(&self) -> Option<(Bytes, Expect, Expiry, Bytes)> {
-        if self.accesses.len() != 1 || !self.sums.is_empty() || !self.appends.is_empty() {
-            return None;
-        }
-        let has_counts = !self.counts.is_empty();
-        mutate!(has_counts, SwapDropsCount => false);
-        if has_counts {
-            return None;
-        }
-        let (key, access) = self.accesses.first_key_value()?;
-        let Some(Change::Set(value, expiry)) = &access.change else { return None };
-        Some((key.clone(), access.expect()?, *expiry, value.clone()))
     }
 
     /// Returns the operations that check nothing. `expiry` is that of the handle, if it has one.
