@@ -83,12 +83,12 @@ pub struct Config {
     /// throwaway clusters: **if all directories are missing once, an empty cluster serves, and
     /// fencing tokens go back.** `join` overrides it. Default: false.
     #[doc(alias = "init")]
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default)]
     pub bootstrap: bool,
     /// The data need not outlive this node. The command and `from_env` refuse to start a node of a
     /// cluster without a directory, unless this or [`Discovery::temporary`] is set. With discovery,
     /// the two mean the same. Default: false.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default)]
     pub temporary: bool,
     /// The other initial members. Start every member with the same set of ids. The list may also
     /// name this node, with the port on which it listens, so that one list serves all nodes. After
@@ -102,7 +102,7 @@ pub struct Config {
     /// Runs this node by itself, for development: on loopback only, without a secret or other
     /// replicas, whatever the other options say. [`Config::alone()`] has the details. Default:
     /// false.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default)]
     pub alone: bool,
     /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`.
     /// Default: none.
@@ -192,13 +192,6 @@ pub struct Config {
     /// configuration without one means that.
     #[serde(skip)]
     pub(crate) is_from_operator: bool,
-}
-
-/// Older versions refuse options that they do not know: only another value than the default is
-/// written.
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_false(given: &bool) -> bool {
-    !given
 }
 
 /// Storage of a node: the directory of its log and snapshots.

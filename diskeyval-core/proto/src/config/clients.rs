@@ -11,7 +11,7 @@ use core::time::Duration;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{Address, Secret, Tls, TlsFiles, default, is_false};
+use super::{Address, Secret, Tls, TlsFiles, default};
 use crate::types::{ConfigError, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
@@ -40,7 +40,7 @@ pub struct ClientAccess {
     #[serde(default, skip_serializing_if = "String::is_empty", deserialize_with = "given_prefix")]
     pub prefix: String,
     /// The client changes nothing. Default: false.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default)]
     pub read_only: bool,
 }
 

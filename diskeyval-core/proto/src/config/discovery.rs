@@ -42,17 +42,12 @@ pub struct Discovery {
     /// lacking, and leaves the cluster when it ends, as a memory-only one does.
     /// Default: false.
     #[doc(alias = "ephemeral")]
-    #[serde(default, skip_serializing_if = "super::is_false")]
+    #[serde(default)]
     pub temporary: bool,
     /// How long a replica that ends waits while no successor makes progress. Before it is killed,
     /// give it 5 s more, and the time to copy the state. A temporary voter that cannot be removed
     /// waits for as long as a successor is connected. Default: 10 s.
-    #[serde(
-        rename = "handoverMs",
-        with = "millis",
-        default = "default_handover",
-        skip_serializing_if = "is_default_handover"
-    )]
+    #[serde(rename = "handoverMs", with = "millis", default = "default_handover")]
     pub handover: Duration,
     /// The time from SIGTERM until the platform kills the process. While they have a successor,
     /// temporary voters keep their votes until `handover`, or half of this time, is left. Default:
@@ -69,10 +64,6 @@ pub struct Discovery {
 
 pub(crate) const fn default_handover() -> Duration {
     Duration::from_secs(10)
-}
-
-fn is_default_handover(given: &Duration) -> bool {
-    *given == default_handover()
 }
 
 const fn default_voters() -> usize {

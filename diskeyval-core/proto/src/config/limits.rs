@@ -46,14 +46,11 @@ pub struct Limits {
     pub max_watchers: usize,
     /// Memory for the latest updates, from which watches continue, at most 1 GiB. A watch that
     /// begins further back gets a gap. Default: 16 MiB.
-    #[serde(skip_serializing_if = "default::is_history_bytes")]
     pub history_bytes: usize,
     /// Connected clients, 1 to 65,536. There are fewer if `max_connections` leaves less room beside
     /// the members. Default: 256.
-    #[serde(skip_serializing_if = "default::is_max_clients")]
     pub max_clients: usize,
     /// Memory of the flight recorder, 64 KiB to 1 GiB, or 0 for none. Default: 8 MiB.
-    #[serde(skip_serializing_if = "default::is_flight_bytes")]
     pub flight_bytes: usize,
     /// Memory that this node may use, at least 16 MiB. The default quota follows from it, and
     /// `log_bytes`, `max_write_bytes`, `max_uncommitted`, `history_bytes` and `buffer_bytes` are
@@ -71,11 +68,9 @@ pub struct Limits {
     pub state_bytes: Option<usize>,
     /// Memory for the requests and answers of all Redis clients, and as much for the answers and
     /// stored results of remote clients, at least 64 KiB. Default: 256 MiB.
-    #[serde(skip_serializing_if = "default::is_buffer_bytes")]
     pub buffer_bytes: usize,
     /// Operations in the batches of this node, from its oldest pending write to its newest, 1024 to
     /// 1,048,576. Every member stores their results meanwhile. Default: 131,072.
-    #[serde(skip_serializing_if = "default::is_max_operations")]
     pub max_operations: usize,
 }
 
@@ -95,44 +90,14 @@ impl Default for Limits {
             max_connections: 512,
             max_per_identity: 8,
             max_watchers: 1024,
-            history_bytes: default::HISTORY_BYTES,
-            max_clients: default::MAX_CLIENTS,
-            flight_bytes: default::FLIGHT_BYTES,
+            history_bytes: 16 << 20,
+            max_clients: 256,
+            flight_bytes: 8 << 20,
             memory_bytes: None,
             state_bytes: None,
-            buffer_bytes: default::BUFFER_BYTES,
-            max_operations: default::MAX_OPERATIONS,
+            buffer_bytes: 256 << 20,
+            max_operations: 1 << 17,
         }
-    }
-}
-
-mod default {
-    pub(super) const HISTORY_BYTES: usize = 16 << 20;
-    pub(super) const MAX_CLIENTS: usize = 256;
-    pub(super) const FLIGHT_BYTES: usize = 8 << 20;
-    pub(super) const BUFFER_BYTES: usize = 256 << 20;
-    pub(super) const MAX_OPERATIONS: usize = 1 << 17;
-
-    /// Older versions refuse options that they do not know: only another value than the default is
-    /// written.
-    pub(super) fn is_history_bytes(given: &usize) -> bool {
-        *given == HISTORY_BYTES
-    }
-
-    pub(super) fn is_buffer_bytes(given: &usize) -> bool {
-        *given == BUFFER_BYTES
-    }
-
-    pub(super) fn is_max_operations(given: &usize) -> bool {
-        *given == MAX_OPERATIONS
-    }
-
-    pub(super) fn is_max_clients(given: &usize) -> bool {
-        *given == MAX_CLIENTS
-    }
-
-    pub(super) fn is_flight_bytes(given: &usize) -> bool {
-        *given == FLIGHT_BYTES
     }
 }
 

@@ -44,26 +44,6 @@ impl<E: Display> From<E> for Unusable {
     }
 }
 
-/// An option that the release before had.
-#[derive(Debug)]
-pub struct RemovedOption {
-    /// The flag without its dashes.
-    pub flag: &'static str,
-    /// The name in a file.
-    pub field: &'static str,
-    /// What to do.
-    pub remedy: &'static str,
-}
-
-/// The options that the release before had. The message for an unknown option would suggest another
-/// one in their place.
-pub const REMOVED: [RemovedOption; 1] = [RemovedOption {
-    flag: "hold-level",
-    field: "holdLevel",
-    remedy: "this option is gone, so remove it. Going back to the release before works until the \
-             first count or append",
-}];
-
 /// The ways to find the other nodes, and the kinds of credentials. A node has one of each.
 const MEMBERS: [&str; 3] = ["discover", "peer", "join"];
 const CREDENTIALS: [&str; 3] = ["secret", "secret-file", "certs"];

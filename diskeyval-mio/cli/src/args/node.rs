@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches, value_parser};
-use diskeyval_host::options::{Given, NodeOption, OPTIONS, REMOVED};
+use diskeyval_host::options::{Given, NodeOption, OPTIONS};
 
 const AFTER_HELP: &str = "\
 Each option has a variable: DISKEYVAL_DATA for --data. A SIZE is bytes or like 512Mi, a TIME is
@@ -75,9 +75,6 @@ impl clap::Args for NodeArgs {
             .about("Run one node of a cluster")
             .after_help(AFTER_HELP)
             .args(flags)
-            .args(REMOVED.iter().map(|removed| {
-                Arg::new(removed.flag).long(removed.flag).num_args(0..=1).hide(true)
-            }))
             .args([file, help])
             .disable_help_flag(true)
     }
@@ -89,10 +86,6 @@ impl clap::Args for NodeArgs {
 
 impl FromArgMatches for NodeArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<NodeArgs, clap::Error> {
-        if let Some(removed) = REMOVED.iter().find(|removed| matches.contains_id(removed.flag)) {
-            let why = format!("--{}: {}", removed.flag, removed.remedy);
-            return Err(clap::Error::raw(clap::error::ErrorKind::UnknownArgument, why));
-        }
         let flags = NodeOption::all().flat_map(|option| {
             let values = matches.get_many::<String>(option.name()).into_iter().flatten();
             values.map(move |value| Given { option, value: value.clone(), is_variable: false })

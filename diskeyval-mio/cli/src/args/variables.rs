@@ -8,7 +8,7 @@ use std::ffi::OsString;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use diskeyval_host::options::{NodeOption, REMOVED, values, variables};
+use diskeyval_host::options::{NodeOption, values, variables};
 
 /// The subcommands whose options describe a node or the way to it. `demo --data` must not get the
 /// directory of a real node.
@@ -56,9 +56,7 @@ pub(super) fn add(
         else {
             continue;
         };
-        let mut of_node = NodeOption::all()
-            .map(NodeOption::name)
-            .chain(REMOVED.iter().map(|removed| removed.flag));
+        let mut of_node = NodeOption::all().map(NodeOption::name);
         if name == "node" && of_node.any(|option| option == long) {
             continue;
         }
@@ -153,10 +151,9 @@ mod tests {
             .iter()
             .filter_map(|name| command.find_subcommand(name))
             .flat_map(Command::get_arguments);
-        let is_removed = |long| REMOVED.iter().any(|removed| removed.flag == long);
         for long in options
             .filter_map(Arg::get_long)
-            .filter(|long| !NEVER.contains(long) && *long != "help" && !is_removed(*long))
+            .filter(|long| !NEVER.contains(long) && *long != "help")
         {
             assert_eq!(
                 variables::Variables::of([(variables::name_of(long), "1")]).warnings(),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use diskeyval_host::options::REMOVED;
 use diskeyval_host::{describe_lookalike, read_text};
 use diskeyval_mio::{Config, Discovery};
 use jsonc_parser::common::Ranged;
@@ -47,9 +46,6 @@ pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure
             "{name} is given twice, in lines {first} and {second}: only one would count, so join \
              them"
         )));
-    }
-    if let Some(removed) = REMOVED.iter().find(|removed| options.contains_key(removed.field)) {
-        return Err(bad(&format!("{}: {}", removed.field, removed.remedy)));
     }
     // An id in the file takes precedence over a drawn one.
     if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId"))
@@ -250,10 +246,6 @@ mod tests {
         assert_eq!((read.election_timeout, read.peers[0].port), (Duration::from_millis(500), 8052));
         for (text, said) in [
             ("", "the file is empty"),
-            (
-                "{\"nodeId\": \"a\", \"holdLevel\": true}",
-                "holdLevel: this option is gone, so remove it",
-            ),
             (
                 "{\"nodeId\": \"a\",\n\"port\": 1,\n\"port\": 2}",
                 "port is given twice, in lines 2 and 3",

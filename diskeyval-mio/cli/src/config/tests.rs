@@ -70,16 +70,6 @@ fn as_written(config: &Config, option: &str) -> String {
 }
 
 #[test]
-fn a_removed_flag_is_refused_with_the_remedy() {
-    for flag in ["--hold-level", "--hold-level=true"] {
-        let error = Args::try_parse_from(["diskeyval", "node", flag, "--alone"])
-            .expect_err(flag)
-            .to_string();
-        assert!(error.contains("--hold-level: this option is gone, so remove it"), "{error}");
-    }
-}
-
-#[test]
 fn each_option_has_an_effect_and_the_same_one_in_all_ways() {
     for option in NodeOption::all() {
         let mut options = BTreeMap::from([

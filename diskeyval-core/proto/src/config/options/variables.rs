@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Given, NodeOption, REMOVED, Unusable, apply, values};
+use super::{Given, NodeOption, Unusable, apply, values};
 use crate::config::{Config, Discovery};
 use crate::types::ConfigError;
 
@@ -137,9 +137,6 @@ impl Variables {
                          of it"
                     )
                 });
-            }
-            if let Some(removed) = REMOVED.iter().find(|removed| name_of(removed.flag) == *name) {
-                return Some(format!("{name} has no effect: {}", removed.remedy));
             }
             let nearest = known.iter().min_by_key(|other| distance(&name.to_uppercase(), other))?;
             (!is_set_by_others(name, value))
@@ -371,7 +368,7 @@ mod tests {
             ("DISKEYVAL_PORT=8050", "DISKEYVAL_PORT is no option"),
             ("DISKEYVAL_DATA=\"hidden\"", "quotation marks"),
             ("DISKEYVAL_REDIS_TLS=True", "it needs DISKEYVAL_REDIS"),
-            ("DISKEYVAL_HOLD_LEVEL=true", "is gone, so remove it"),
+            ("DISKEYVAL_HOLD_LEVEL=true", "DISKEYVAL_HOLD_LEVEL is no option"),
             ("DISKEYVAL_CONFIG=hidden", "only the command"),
         ] {
             let warnings = read(&format!("DISKEYVAL_ID=a\n{line}")).expect(line).warnings;
