@@ -36,11 +36,10 @@ pub(crate) fn policy(pem: &Tls, own: &Identity) -> Result<Policy, ConfigError> {
 }
 
 fn provider() -> Option<CryptoProvider> {
-    #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
-    let provider = Some(diskeyval_proto::internal::provider());
-    #[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
-    let provider = None;
-    provider
+    cfg_select! {
+        any(feature = "ring", feature = "aws-lc-rs") => Some(diskeyval_proto::internal::provider()),
+        _ => None,
+    }
 }
 
 pub(crate) fn no_tls() -> ConfigError {

@@ -675,6 +675,8 @@ impl Settings {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use alloc::format;
 
@@ -693,9 +695,9 @@ mod tests {
     #[test]
     fn a_peer_list_with_this_node_elsewhere_or_a_duplicate_is_refused() {
         let own = three().peer("n1", "localhost", 9).expect("a good name");
-        assert!(matches!(own.validate(), Err(ConfigError::PeerIsSelf { .. })));
+        assert_matches!(own.validate(), Err(ConfigError::PeerIsSelf { .. }));
         let twice = three().peer("n2", "localhost", 9).expect("a good name");
-        assert!(matches!(twice.validate(), Err(ConfigError::DuplicatePeer { .. })));
+        assert_matches!(twice.validate(), Err(ConfigError::DuplicatePeer { .. }));
     }
 
     #[test]
@@ -726,8 +728,9 @@ mod tests {
         for host in ["0.0.0.0", "::", "10.0.0.1", "::ffff:10.0.0.1", "fe80::1%eth0"] {
             let mut config = serving(host);
             let error = config.validate().expect_err(host);
-            assert!(
-                matches!(&error, ConfigError::OpenRedis { address } if address.host() == host),
+            assert_matches!(
+                &error,
+                ConfigError::OpenRedis { address } if address.host() == host,
                 "{error}"
             );
             config.redis = config.redis.map(|redis| redis.password("secret"));
@@ -743,28 +746,25 @@ mod tests {
     fn inconsistent_times_and_limits_are_refused() {
         let mut slow_heartbeat = three();
         slow_heartbeat.heartbeat = Duration::from_millis(101);
-        assert!(matches!(
+        assert_matches!(
             slow_heartbeat.validate(),
             Err(ConfigError::BadTiming { option: "heartbeatMs", .. })
-        ));
+        );
         let mut never = three();
         never.election_timeout = Duration::ZERO;
-        assert!(matches!(
+        assert_matches!(
             never.validate(),
             Err(ConfigError::BadTiming { option: "electionTimeoutMs", .. })
-        ));
+        );
         let mut narrow = three();
         narrow.limits.append_window = narrow.limits.max_value;
-        assert!(matches!(
+        assert_matches!(
             narrow.validate(),
             Err(ConfigError::BadLimit { limit: "appendWindow", .. })
-        ));
+        );
         let mut shallow = three();
         shallow.limits.send_buffer = 4 * shallow.limits.append_window - 1;
-        assert!(matches!(
-            shallow.validate(),
-            Err(ConfigError::BadLimit { limit: "sendBuffer", .. })
-        ));
+        assert_matches!(shallow.validate(), Err(ConfigError::BadLimit { limit: "sendBuffer", .. }));
     }
 
     #[test]
@@ -782,11 +782,11 @@ mod tests {
         assert_eq!(with(|limits| limits.append_window = 32 << 20), Ok([32, 128]));
         assert_eq!(with(|limits| limits.max_value = 1), Ok([4, 16]));
         let narrow = with(|limits| limits.append_window = 8 << 20);
-        assert!(matches!(narrow, Err(ConfigError::BadLimit { limit: "appendWindow", .. })));
+        assert_matches!(narrow, Err(ConfigError::BadLimit { limit: "appendWindow", .. }));
         let shallow = with(|limits| limits.send_buffer = 32 << 20);
-        assert!(matches!(shallow, Err(ConfigError::BadLimit { limit: "sendBuffer", .. })));
+        assert_matches!(shallow, Err(ConfigError::BadLimit { limit: "sendBuffer", .. }));
         let huge = with(|limits| limits.max_value = usize::MAX);
-        assert!(matches!(huge, Err(ConfigError::BadLimit { limit: "maxValue", .. })));
+        assert_matches!(huge, Err(ConfigError::BadLimit { limit: "maxValue", .. }));
     }
 
     #[test]
@@ -795,6 +795,6 @@ mod tests {
         for n in 1..=7 {
             config = config.peer(&format!("n{n}"), "localhost", n).expect("a good name");
         }
-        assert!(matches!(config.validate(), Err(ConfigError::TooManyMembers { given: 8, .. })));
+        assert_matches!(config.validate(), Err(ConfigError::TooManyMembers { given: 8, .. }));
     }
 }

@@ -36,8 +36,6 @@ pub use rules::{Broken, RULES};
 pub use script::to_script;
 pub use status::StatusNote;
 
-use core::convert::Infallible;
-
 use crate::engine::Engine;
 use crate::io::{Effect, Input};
 use crate::types::Instant;
@@ -93,17 +91,17 @@ fn put(out: &mut alloc::vec::Vec<u8>, value: &impl serde::Serialize) {
 
     impl postcard::ser_flavors::Flavor for Append<'_> {
         type Output = ();
-        type PushError = Infallible;
-        type FinalizeError = Infallible;
+        type PushError = !;
+        type FinalizeError = !;
 
         #[inline]
-        fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
+        fn try_push(&mut self, byte: u8) -> Result<(), !> {
             self.0.push(byte);
             Ok(())
         }
 
         #[inline]
-        fn try_extend(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
+        fn try_extend(&mut self, bytes: &[u8]) -> Result<(), !> {
             match bytes {
                 [byte] => self.0.push(*byte),
                 _ => self.0.extend_from_slice(bytes),
@@ -111,7 +109,7 @@ fn put(out: &mut alloc::vec::Vec<u8>, value: &impl serde::Serialize) {
             Ok(())
         }
 
-        fn finalize(self) -> Result<(), Infallible> {
+        fn finalize(self) -> Result<(), !> {
             Ok(())
         }
     }

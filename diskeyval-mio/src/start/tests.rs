@@ -1,5 +1,6 @@
 //! Nodes with simulated disks.
 
+use std::assert_matches;
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
@@ -190,9 +191,9 @@ fn a_disk_that_fails_at_the_start_refuses_the_node() {
     let scratch = TempDir::new().expect("a directory");
     let (listener, config) = members(1, &scratch).remove(0);
     let refused = start_with(listener, config, Failing).map(|_| ()).expect_err("no disk");
-    assert!(
-        matches!(&refused, StartError::Storage(StorageFault::Failed { why, .. }) if why.contains("cheese")),
-        "{refused:?}"
+    assert_matches!(
+        &refused,
+        StartError::Storage(StorageFault::Failed { why, .. }) if why.contains("cheese")
     );
     // The directory is free.
     drop(

@@ -1,6 +1,7 @@
 //! One pass over the blocking wrappers: each reaches its async call, with its arguments in their
 //! places. The suite `api` tests the calls.
 
+use std::assert_matches;
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
@@ -35,8 +36,9 @@ fn all_calls() -> Outcome {
     let mut keys = node.watch(KeyRange::one("replica"))?;
     thread::scope(|scope| {
         let registered = scope.spawn(|| client.register("replica", "address", LONG));
-        assert!(
-            matches!(keys.next(), Some(WatchEvent::Update(update)) if update.value == Some("address".into()))
+        assert_matches!(
+            keys.next(),
+            Some(WatchEvent::Update(update)) if update.value == Some("address".into())
         );
         client.stop();
         assert_eq!((registered.join().expect("no panic"), client.ended()), (Ok(()), Ok(())));
@@ -52,7 +54,7 @@ fn keys(node: &Node) -> Outcome {
     let revision = node.set("k", "1")?.revision;
     assert_eq!(node.get_with("k", Read::Local)?.map(|found| found.revision), Some(revision));
     assert!(node.compare_and_set("k", Expect::Revision(revision), "2")?.swapped());
-    assert!(matches!(node.add("k", 3)?, Added::Value { value: 5, .. }));
+    assert_matches!(node.add("k", 3)?, Added::Value { value: 5, .. });
     node.update("k", |old| [old.unwrap_or_default(), b"0"].concat())?;
     assert_eq!(node.try_update("k", |old| Ok::<_, Error>(("7", old.map(<[u8]>::len))))?, Some(2));
     assert_eq!(node.transaction(|tx| tx.get("k"))?, Some("7".into()));
@@ -117,8 +119,9 @@ fn typed(node: &Node) -> Outcome {
     let mut watchers = [numbers.watch_prefix("n")?, numbers.watch(KeyRange::one("n"))?];
     assert!(numbers.compare_and_delete("n", &8)?.swapped() && !numbers.exists("n")?);
     for (watcher, value) in watchers.iter_mut().zip([Some(8), None]) {
-        assert!(
-            matches!(watcher.next(), Some(WatchEvent::Update(update)) if update.value == Ok(value))
+        assert_matches!(
+            watcher.next(),
+            Some(WatchEvent::Update(update)) if update.value == Ok(value)
         );
     }
     let bytes = node.typed_postcard::<u8>().with_expiry(LONG);
@@ -186,8 +189,8 @@ fn state(node: &Node) -> Outcome {
     assert!(node.prometheus()?.contains("diskeyval_keys") && node.metrics().commits_applied > 0);
     assert!(node.random_id() != node.random_id() && node.time_of_day() > UNIX_EPOCH);
     assert!(node.snapshot()? > 0 && node.backup(Read::Local)?.count() > 0);
-    assert!(matches!(node.reload(), Err(RenewalError::NoFiles)));
-    assert!(matches!(node.reload_tls("", "", ""), Err(RenewalError::Bad(_))));
+    assert_matches!(node.reload(), Err(RenewalError::NoFiles));
+    assert_matches!(node.reload_tls("", "", ""), Err(RenewalError::Bad(_)));
     assert!(!node.init()? && node.recover_accepting_data_loss(LONG).is_err());
     Ok(())
 }

@@ -83,7 +83,7 @@ pub use outcome::{Hunted, Outcome};
 ///
 ///     fn event(&mut self, _: &mut Hands<'_, '_>, _: usize, event: &Event) {
 ///         if let Event::Change(change) = event && change.key == "count" {
-///             self.count = self.count.max(change.value.as_deref().map_or(0, number));
+///             self.count = self.count.max(change.value.as_deref().map_or_default(number));
 ///         }
 ///     }
 ///

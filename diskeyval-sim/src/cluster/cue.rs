@@ -25,7 +25,7 @@ pub(super) enum Cue {
 impl World<'_> {
     /// Lets the steps begin after the decisions that the plan waits for.
     pub(crate) fn cue_steps(&mut self) {
-        match self.variants.discovery.map_or(0, |discovery| discovery.after) {
+        match self.variants.discovery.map_or_default(|discovery| discovery.after) {
             _ if self.cue != Cue::NotYet => {}
             0 => self.begin_steps(),
             after => self.cue = Cue::After(after),

@@ -47,7 +47,7 @@ impl Log {
 impl World<'_> {
     /// Queues the operations that a node requests in one turn.
     pub(super) fn ask_disk(&mut self, node: usize, ops: &mut Vec<(OpId, DiskOp)>) {
-        let last = self.nodes[node].engine().map_or(0, |engine| engine.journal().1);
+        let last = self.nodes[node].engine().map_or_default(|engine| engine.journal().1);
         self.measure_reserve(node, ops);
         let mut ops = ops.drain(..).peekable();
         while let Some((op, what)) = ops.next() {

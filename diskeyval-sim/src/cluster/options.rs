@@ -63,7 +63,7 @@ pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
 
 /// Returns how long a node that is asked to stop may look for a successor.
 pub(super) fn handover(variants: &Variants) -> Duration {
-    variants.discovery.map_or(Duration::ZERO, |_| variants.grace().handover)
+    variants.discovery.map_or_default(|_| variants.grace().handover)
 }
 
 /// The name that lists all replicas.

@@ -41,7 +41,7 @@ impl Work {
         Work {
             copied: 0,
             moved: inputs.iter().map(size).sum(),
-            touched_before: engine.map_or(0, EngineExt::touched),
+            touched_before: engine.map_or_default(EngineExt::touched),
         }
     }
 }
@@ -104,7 +104,7 @@ impl World<'_> {
             return;
         }
         let touched =
-            this.engine().map_or(0, EngineExt::touched).saturating_sub(work.touched_before);
+            this.engine().map_or_default(EngineExt::touched).saturating_sub(work.touched_before);
         let bytes = work.copied as u64 + (work.moved as u64 + touched / 2) / CHEAPER as u64;
         let machine = &mut this.machine;
         (machine.busy_until, machine.is_awaited) =

@@ -109,7 +109,7 @@ impl World<'_> {
         id: NodeId,
         zone: Option<usize>,
     ) -> usize {
-        let zones = self.variants.discovery.map_or(0, |discovery| discovery.zones);
+        let zones = self.variants.discovery.map_or_default(|discovery| discovery.zones);
         let zone = zone.or_else(|| (zones > 0).then(|| self.noise.place(zones)));
         let replica = self.fleet.replicas.len();
         let host = self.fleet.dns.add(self.now, environment.number).host.clone();

@@ -76,7 +76,7 @@ impl World<'_> {
         if let Party::Node(from) = from {
             self.conduct.leaders.arrives(from, to);
         }
-        let role = self.nodes[to].last.map_or(0, |vitals| vitals.role as usize);
+        let role = self.nodes[to].last.map_or_default(|vitals| vitals.role as usize);
         for (number, kind) in marks {
             self.coverage.count_word(role, *kind);
             if self.is_traced {

@@ -204,7 +204,7 @@ impl Disk {
             DiskOp::Create { size, .. } => *size,
             DiskOp::Write { file, at, parts } => {
                 let end = at + parts.iter().map(|part| part.len() as u64).sum::<u64>();
-                self.files.get(file).map_or(0, |file| end.saturating_sub(file.size()))
+                self.files.get(file).map_or_default(|file| end.saturating_sub(file.size()))
             }
             _ => 0,
         };
@@ -398,6 +398,8 @@ pub(crate) fn describe(what: &DiskOp) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const LOG: FileName = FileName::Segment(1);
@@ -538,7 +540,7 @@ mod tests {
         bench.call(create()).expect("there is room again");
         bench.write(0, "abc");
         bench.disk.fail_next_sync();
-        assert!(matches!(bench.call(SYNC), Err(DiskError::Failed(_))));
+        assert_matches!(bench.call(SYNC), Err(DiskError::Failed(_)));
         assert_eq!(bench.read(3), b"abc");
         assert_eq!(bench.call(SYNC), Ok(DiskDone::Done));
         bench.disk.fail_next_read(true);

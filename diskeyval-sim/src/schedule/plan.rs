@@ -178,7 +178,8 @@ impl Setting {
 
     /// Returns the number of initial members, which are the first nodes.
     pub fn founders(&self) -> usize {
-        self.nodes - self.reshape.map_or(0, |reshape| reshape.spare + usize::from(reshape.twin))
+        self.nodes
+            - self.reshape.map_or_default(|reshape| reshape.spare + usize::from(reshape.twin))
     }
 
     /// Returns the number of the node whose name `node` uses: its own, unless it is the twin of the

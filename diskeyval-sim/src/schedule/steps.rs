@@ -493,7 +493,7 @@ impl Variants {
 
     /// Returns the leader priority of a node.
     pub(crate) fn priority_of(&self, node: usize) -> u8 {
-        self.priorities.map_or(0, |first| [0, 1, 2][place((first + node as u64) % 3)])
+        self.priorities.map_or_default(|first| [0, 1, 2][place((first + node as u64) % 3)])
     }
 
     /// Returns `true` in each run with the program of a user.

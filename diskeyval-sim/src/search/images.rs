@@ -365,8 +365,10 @@ struct End {
 /// Returns whether a power loss makes a directory forget a new file. Adapters have to sync the
 /// directory, so this mutant is not in the core.
 fn entries_are_lost() -> bool {
-    #[cfg(feature = "mutants")]
-    return diskeyval_proto::mutants::acts(diskeyval_proto::mutants::Mutant::EntryNotDurable);
-    #[cfg(not(feature = "mutants"))]
-    false
+    cfg_select! {
+        feature = "mutants" => {
+            diskeyval_proto::mutants::acts(diskeyval_proto::mutants::Mutant::EntryNotDurable)
+        }
+        _ => false,
+    }
 }

@@ -369,7 +369,7 @@ impl Coverage {
         for (kind, name) in Word::KINDS.iter().enumerate() {
             for (role, role_name) in ROLES.iter().enumerate() {
                 if !IMPOSSIBLE_WORDS.contains(&(*name, *role_name)) {
-                    let count = self.words.get(kind).map_or(0, |counts| counts[role]);
+                    let count = self.words.get(kind).map_or_default(|counts| counts[role]);
                     rows.push((format!("word: {name} reaches a {role_name}"), count));
                 }
             }

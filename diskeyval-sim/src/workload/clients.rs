@@ -180,7 +180,7 @@ impl Clients {
             }
             plan::Request::EndLease => {
                 let lease = self.leases.keys().find(|(node, _)| *node == ask.node);
-                return Request::EndLease { handle: lease.map_or(0, |(_, handle)| *handle) };
+                return Request::EndLease { handle: lease.map_or_default(|(_, handle)| *handle) };
             }
             plan::Request::Set => Command::Set { key, value: self.value(0) },
             plan::Request::SetLarge(size) => Command::Set { key, value: self.value(size) },

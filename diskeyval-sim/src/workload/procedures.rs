@@ -136,7 +136,7 @@ impl Book {
         self.counted
             .range((what, 0)..=(what, u64::MAX))
             .next_back()
-            .map_or(0, |(_, number)| *number)
+            .map_or_default(|(_, number)| *number)
     }
 
     /// A copy has all keys up to a revision.

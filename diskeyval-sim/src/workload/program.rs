@@ -442,9 +442,7 @@ impl<'c> Hands<'_, 'c> {
     /// Returns what the clock of a node shows. It starts at any value, may be fast or slow, jump,
     /// or stop. Zero if there is no such node.
     pub fn clock(&self, node: usize) -> Duration {
-        self.machines
-            .clock(node, self.now)
-            .map_or(Duration::ZERO, |clock| clock.since(Instant::ZERO))
+        self.machines.clock(node, self.now).map_or_default(|clock| clock.since(Instant::ZERO))
     }
 
     /// Adds a line to the trace and the picture, as said by a node. The text is formatted only if

@@ -42,7 +42,7 @@ pub(crate) fn seconds(at: Time) -> String {
 /// Names a lock by the prefix of its queue.
 fn lock_name(queue: &[u8]) -> String {
     let name = queue.splitn(3, |byte| *byte == b'/').last().unwrap_or_default();
-    format!("the lock `{}`", escape(name.strip_suffix(b"/").unwrap_or(name)))
+    format!("the lock `{}`", escape(name.trim_suffix(b"/")))
 }
 
 /// Names a call in the words of the program. Returns `None` for what the library does in the

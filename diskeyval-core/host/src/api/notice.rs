@@ -139,7 +139,7 @@ impl Backlog {
     /// Removes and returns the oldest notice.
     pub fn pop(&mut self) -> Option<Notice> {
         let notice = self.waiting.pop_front()?;
-        self.bytes -= notice.event().map_or(0, size_of_event);
+        self.bytes -= notice.event().map_or_default(size_of_event);
         Some(notice)
     }
 
@@ -152,7 +152,7 @@ impl Backlog {
 fn size_of_event(event: &Event) -> usize {
     match event {
         Event::Change(change) => {
-            change.key.len() + change.value.as_ref().map_or(0, |value| value.len())
+            change.key.len() + change.value.as_ref().map_or_default(|value| value.len())
         }
         _ => 0,
     }

@@ -180,8 +180,10 @@ fn handle(signal: c_int, receiver: &Receiver) {
     receiver.receive();
     if wait(receiver.ended_by(&Blocking)) == EndedBy::Library {
         let name = low_level::signal_name(signal).unwrap_or("a signal");
-        info!(target: log::SIGNALS, "received {name}: the process ends after its nodes, or at a second \
-            Ctrl-C");
+        info!(
+            target: log::SIGNALS,
+            "received {name}: the process ends after its nodes, or at a second Ctrl-C"
+        );
         let nodes: Vec<_> = lock(&PROCESS).nodes.iter().filter_map(Weak::upgrade).collect();
         end_all(&nodes);
         // The first process of a container cannot die of its own signal.
@@ -204,8 +206,11 @@ fn end_all(nodes: &[Arc<NodeShared>]) {
         let ended = || shared.published.wait(|state| state.end.as_ref().map(drop));
         while wait(within(&Blocking, STOP_LIMIT, ended())).is_none() {
             if wait(within(&Blocking, STOP_LIMIT, handle.status())).is_none() {
-                warn!(target: log::SIGNALS, "a node has not ended, and does not answer: keep its driver \
-                    running until it has ended");
+                warn!(
+                    target: log::SIGNALS,
+                    "a node has not ended, and does not answer: keep its driver running until it \
+                     has ended"
+                );
                 break;
             }
         }

@@ -78,7 +78,7 @@ impl NodeState {
 
     /// Returns how long a lease is still valid if it is not renewed; zero if it has ended.
     pub fn lease_left(&self, handle: u64) -> Duration {
-        self.leases.get(&handle).map_or(Duration::ZERO, |until| until.since(self.clock.now()))
+        self.leases.get(&handle).map_or_default(|until| until.since(self.clock.now()))
     }
 
     /// Returns `true` if a lease was granted, and the engine has not reported its end.

@@ -61,12 +61,18 @@ impl ProblemLog {
         for line in self.update(problems(status), now) {
             match line {
                 Line::Began(Problem { kind, text, .. }) => {
-                    warn!(target: log::EVENTS, %node, kind = kind.name(), "a problem has begun: {text}")
+                    warn!(
+                        target: log::EVENTS, %node, kind = kind.name(),
+                        "a problem has begun: {text}"
+                    )
                 }
                 // A log that shows the beginning shows the end, too.
                 Line::Ended(Problem { kind, text, .. }, lasted) => {
                     let seconds = lasted.as_secs();
-                    warn!(target: log::EVENTS, %node, kind = kind.name(), seconds, "a problem has ended. It was: {text}")
+                    warn!(
+                        target: log::EVENTS, %node, kind = kind.name(), seconds,
+                        "a problem has ended. It was: {text}"
+                    )
                 }
             }
         }

@@ -159,7 +159,10 @@ impl Recorders {
                     );
                     StartError::io("begin the full recording", io::Error::new(source.kind(), why))
                 })?;
-            info!(target: log::RECORDERS, node = %config.node_id, path = %path.display(), "a full recording is written: it has keys and values");
+            info!(
+                target: log::RECORDERS, node = %config.node_id, path = %path.display(),
+                "a full recording is written: it has keys and values"
+            );
             recorders
                 .record_to(recorder, file)
                 .map_err(|source| StartError::io("start a thread", source))?;
@@ -227,7 +230,11 @@ impl Recorders {
                 Ok(())
             });
             if let Err(error) = written {
-                warn!(target: log::RECORDERS, %node, "the full recording ends here, and the node goes on: {}", io_error_text(&error));
+                warn!(
+                    target: log::RECORDERS, %node,
+                    "the full recording ends here, and the node goes on: {}",
+                    io_error_text(&error)
+                );
             }
         })?;
         (self.full, self.writer) =
@@ -286,12 +293,23 @@ impl Recorders {
         self.saved_at = Some(self.turn_began);
         let node = self.node.clone();
         let spawned = self.spawn(move || match save_flight_file(&directory.files, &recording) {
-            Ok(Some(path)) => warn!(target: log::RECORDERS, %node, path = %path.display(), "{alarm}: `diskeyval timeline` shows the flight recording"),
+            Ok(Some(path)) => warn!(
+                target: log::RECORDERS, %node, path = %path.display(),
+                "{alarm}: `diskeyval timeline` shows the flight recording"
+            ),
             Ok(None) => {}
-            Err(error) => warn!(target: log::RECORDERS, %node, "{alarm}, and the flight recording cannot be written: {}", io_error_text(&error)),
+            Err(error) => warn!(
+                target: log::RECORDERS, %node,
+                "{alarm}, and the flight recording cannot be written: {}",
+                io_error_text(&error)
+            ),
         });
         if let Err(error) = spawned {
-            warn!(target: log::RECORDERS, node = %self.node, "{alarm}, and the flight recording cannot be written: {}", io_error_text(&error));
+            warn!(
+                target: log::RECORDERS, node = %self.node,
+                "{alarm}, and the flight recording cannot be written: {}",
+                io_error_text(&error)
+            );
         }
     }
 
@@ -302,7 +320,11 @@ impl Recorders {
         let Some(recording) = self.flight.recording("the node has stopped") else { return };
         let node = self.node.clone();
         let failed = move |error: io::Error| {
-            info!(target: log::RECORDERS, %node, "the flight recording of this run is not written: {}", io_error_text(&error));
+            info!(
+                target: log::RECORDERS, %node,
+                "the flight recording of this run is not written: {}",
+                io_error_text(&error)
+            );
         };
         let report = failed.clone();
         self.spawn(move || save_stop_file(&directory.files, &recording).unwrap_or_else(report))
@@ -334,7 +356,10 @@ impl Writer {
     /// Queues a chunk. Returns `false` if the recording has ended.
     fn send(&self, node: &NodeId, chunk: Vec<u8>) -> bool {
         if self.queued_bytes.fetch_add(chunk.len(), Ordering::Relaxed) > MAX_QUEUED_BYTES {
-            warn!(target: log::RECORDERS, %node, "the full recording ends here, and the node goes on: its disk is too slow");
+            warn!(
+                target: log::RECORDERS, %node,
+                "the full recording ends here, and the node goes on: its disk is too slow"
+            );
             return false;
         }
         self.chunks.send(chunk).is_ok()

@@ -499,7 +499,10 @@ impl<R: Requester> Turns<R> {
                         error!(target: log::TURNS, node = %self.node, %fault, "the node halts");
                     } else {
                         // The start fails with this fault.
-                        debug!(target: log::TURNS, node = %self.node, %fault, "the node cannot be opened");
+                        debug!(
+                            target: log::TURNS, node = %self.node, %fault,
+                            "the node cannot be opened"
+                        );
                     }
                     end = Some(StopReason::Halted(fault));
                 }
@@ -546,7 +549,10 @@ impl<R: Requester> Turns<R> {
             self.recorders.after_turn(engine, self.opening == Opening::Done);
         }
         if end.is_none() && self.stop_by.is_some_and(|at| at <= now) {
-            warn!(target: log::TURNS, node = %self.node, "the engine did not stop in time: closing all the same");
+            warn!(
+                target: log::TURNS, node = %self.node,
+                "the engine did not stop in time: closing all the same"
+            );
             end = Some(StopReason::Stopped);
         }
         end
@@ -566,7 +572,10 @@ impl<R: Requester> Turns<R> {
             match Resolver::start(node, discovery.names.clone(), own, advertised, inbox.waker()) {
                 Ok(resolver) => self.resolver = Some(resolver),
                 Err(error) => {
-                    error!(target: log::TURNS, %node, %error, "cannot start a thread, so this node finds no replicas: restart it");
+                    error!(
+                        target: log::TURNS, %node, %error,
+                        "cannot start a thread, so this node finds no replicas: restart it"
+                    );
                 }
             }
         }

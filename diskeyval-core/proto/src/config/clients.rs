@@ -307,6 +307,8 @@ impl ClientSettings {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
 
     #[test]
@@ -318,8 +320,9 @@ mod tests {
             );
         }
         for bad in ["", "=a", "a b", "we*", "client"] {
-            assert!(
-                matches!(bad.parse::<ClientAccess>(), Err(ConfigError::BadClientName { .. })),
+            assert_matches!(
+                bad.parse::<ClientAccess>(),
+                Err(ConfigError::BadClientName { .. }),
                 "{bad}"
             );
         }
@@ -340,13 +343,13 @@ mod tests {
     #[test]
     fn a_client_needs_a_node_that_can_be_dialled() {
         let client = || ClientConfig::new("web").expect("a good name");
-        assert!(matches!(client().validate(), Err(ConfigError::NoNodes)));
+        assert_matches!(client().validate(), Err(ConfigError::NoNodes));
         let nobody = client().node("localhost", 0).expect("an address");
-        assert!(matches!(nobody.validate(), Err(ConfigError::BadAddress { .. })));
+        assert_matches!(nobody.validate(), Err(ConfigError::BadAddress { .. }));
         let mut client = client().node("localhost", 8050).expect("an address");
         assert!(client.validate().is_ok());
         client.instance = Some("worker 1".into());
-        assert!(matches!(client.validate(), Err(ConfigError::BadInstance { .. })));
+        assert_matches!(client.validate(), Err(ConfigError::BadInstance { .. }));
         assert!(client.instance("worker-1").is_ok_and(|client| client.validate().is_ok()));
     }
 }

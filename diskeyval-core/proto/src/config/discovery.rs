@@ -179,7 +179,7 @@ impl Config {
     /// [`ConfigError::BadAddress`] if a name is invalid.
     pub fn discover(names: &str) -> Result<Config, ConfigError> {
         let discovery = Discovery::at(names)?;
-        let port = discovery.names.first().map_or(0, Address::port);
+        let port = discovery.names.first().map_or_default(Address::port);
         Ok(Config {
             discovery: Some(discovery),
             ..Config::new(Discovery::DRAWN_ID)?.listen("::", port)

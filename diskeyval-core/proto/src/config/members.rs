@@ -100,6 +100,8 @@ impl Config {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
 
     const MEMBERS: [(&str, &str); 3] = [("c", "host-c:3"), ("a", "host-a:1"), ("b", "[::1]:2")];
@@ -126,12 +128,12 @@ mod tests {
 
     #[test]
     fn a_list_that_does_not_fit_this_node_is_refused() {
-        assert!(matches!(member("d"), Err(ConfigError::NotListed { .. })));
+        assert_matches!(member("d"), Err(ConfigError::NotListed { .. }));
         let mut behind_nat = member("a").expect("it is listed").listen("0.0.0.0", 9);
-        assert!(matches!(behind_nat.validate(), Err(ConfigError::PeerIsSelf { .. })));
+        assert_matches!(behind_nat.validate(), Err(ConfigError::PeerIsSelf { .. }));
         behind_nat.advertise = "host-a:1".parse().ok();
         assert!(behind_nat.validate().is_ok());
         let twice = behind_nat.peer("a", "host-a", 1).expect("a good name");
-        assert!(matches!(twice.validate(), Err(ConfigError::DuplicatePeer { .. })));
+        assert_matches!(twice.validate(), Err(ConfigError::DuplicatePeer { .. }));
     }
 }

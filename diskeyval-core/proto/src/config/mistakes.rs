@@ -86,6 +86,8 @@ fn is_wildcard(address: &Address) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crate::config::Redis;
 
@@ -103,10 +105,7 @@ mod tests {
     #[track_caller]
     fn assert_warns(said: &str, change: impl Fn(&mut Config, &mut Redis)) {
         let warnings = warnings(change);
-        assert!(
-            matches!(&warnings[..], [one] if one.contains(said) && !one.contains("hidden")),
-            "{warnings:?}"
-        );
+        assert_matches!(&warnings[..], [one] if one.contains(said) && !one.contains("hidden"));
     }
 
     #[test]

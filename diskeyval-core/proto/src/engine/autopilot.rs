@@ -283,7 +283,7 @@ impl Autopilot {
         if self.has_settled {
             return Vec::new();
         }
-        let wanted = self.discovery.as_ref().map_or(0, |discovery| discovery.voters);
+        let wanted = self.discovery.as_ref().map_or_default(|discovery| discovery.voters);
         let unseen = observer.unseen_voters(node.facts(), wanted).unwrap_or_default();
         if unseen.is_empty() {
             return Vec::new();

@@ -118,7 +118,12 @@ pub(crate) struct ExploreArgs {
     #[arg(value_name = "SCOPE")]
     pub(crate) scopes: Vec<String>,
     /// The most moves in one run. Each one more takes some hundred times as long.
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=100))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(u32).range(0..=100)
+    )]
     pub(crate) moves: u32,
     /// Runs with at most this many moves have a recovery phase, which checks progress.
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -221,7 +226,13 @@ pub(crate) struct WishArgs {
 pub(crate) struct RunArgs {
     /// The seed that determines the run: a number, or a kind of run and a number, as in
     /// `discovery:7`.
-    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed, default_value_t = 0)]
+    #[arg(
+        long,
+        value_name = "N",
+        allow_negative_numbers = true,
+        value_parser = parse_seed,
+        default_value_t = 0
+    )]
     pub(crate) seed: u64,
     #[command(flatten)]
     pub(crate) wishes: WishArgs,
@@ -315,7 +326,12 @@ pub(crate) struct ImagesArgs {
 #[derive(clap::Args)]
 pub(crate) struct WhichArgs {
     /// Check only every n-th case.
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 1,
+        value_parser = clap::value_parser!(u64).range(1..)
+    )]
     pub(crate) every: u64,
     /// Check only this case.
     #[arg(long, value_name = "K", conflicts_with = "every")]
@@ -359,11 +375,21 @@ pub(crate) struct MutantsArgs {
     pub(crate) seeds: SeedsToTry,
     /// Look for a crash (`images`) or for corruption (`rot`) that finds the mutant, instead of for
     /// a seed.
-    #[arg(long, value_name = "WHAT", value_parser = ["images", "rot"], conflicts_with_all = ["recorded", "table"])]
+    #[arg(
+        long,
+        value_name = "WHAT",
+        value_parser = ["images", "rot"],
+        conflicts_with_all = ["recorded", "table"]
+    )]
     pub(crate) by: Option<String>,
     /// Look for the mutant with the explorer, in these scopes or schedule files, or in all
     /// ready-made scopes.
-    #[arg(long, value_name = "SCOPE", num_args = 0.., conflicts_with_all = ["by", "table", "seed", "file"])]
+    #[arg(
+        long,
+        value_name = "SCOPE",
+        num_args = 0..,
+        conflicts_with_all = ["by", "table", "seed", "file"]
+    )]
     pub(crate) explore: Option<Vec<String>>,
     /// The most moves in a run of the explorer. It gives up a mutant after a minute.
     #[arg(long, value_name = "N", default_value_t = 1, requires = "explore")]
@@ -372,7 +398,10 @@ pub(crate) struct MutantsArgs {
     #[arg(long)]
     pub(crate) recorded: bool,
     /// The same, and rewrite the hints that miss.
-    #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
+    #[arg(
+        long,
+        conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"]
+    )]
     pub(crate) renew: bool,
     /// Give up a mutant after searching for this real time: 20s, 5m. `--recorded --search-for 0s`
     /// tries only the hints.
@@ -380,7 +409,11 @@ pub(crate) struct MutantsArgs {
     pub(crate) search_for: Option<Duration>,
     /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the
     /// sources otherwise.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["by", "explore", "table", "seed", "file"])]
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with_all = ["by", "explore", "table", "seed", "file"]
+    )]
     pub(crate) hints: Option<PathBuf>,
     /// For each mutant, print which rule finds it first, and whether others find it without that
     /// rule.
@@ -390,7 +423,12 @@ pub(crate) struct MutantsArgs {
     #[arg(long, requires = "only", value_parser = parse_seed)]
     pub(crate) seed: Option<u64>,
     /// Shrink the seed that finds the mutant to a schedule file of this name; with `--only`.
-    #[arg(long, requires = "only", value_name = "FILE", conflicts_with_all = ["trace", "history", "html"])]
+    #[arg(
+        long,
+        requires = "only",
+        value_name = "FILE",
+        conflicts_with_all = ["trace", "history", "html"]
+    )]
     pub(crate) shrink: Option<PathBuf>,
     /// Run this schedule file, instead of a seed.
     #[arg(long, requires = "only", value_name = "FILE", conflicts_with = "seed")]

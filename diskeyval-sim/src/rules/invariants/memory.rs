@@ -47,7 +47,7 @@ impl Memory {
         findings: &mut Findings,
     ) {
         let value_bytes = |event: &Event| match event {
-            Event::Change(change) => change.value.as_ref().map_or(0, |value| value.len()),
+            Event::Change(change) => change.value.as_ref().map_or_default(|value| value.len()),
             _ => 0,
         };
         let (produced, most) = (

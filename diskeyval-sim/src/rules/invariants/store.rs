@@ -278,7 +278,10 @@ impl StoreModel {
                     }
                 };
                 if !is_as_expected {
-                    return Outcome::Mismatch { revision, actual: current.map_or(0, |(at, _)| at) };
+                    return Outcome::Mismatch {
+                        revision,
+                        actual: current.map_or_default(|(at, _)| at),
+                    };
                 }
                 self.expiries.forget(key);
                 self.change(key, Some(value.clone()));

@@ -169,7 +169,7 @@ fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     stream.flatten().for_each(|chunk| reader.push(&chunk).expect("a node has made it"));
     // The cluster goes on after its backup.
     platform.pause(SECOND)?;
-    let last_revision = platform.world.vitals(node).map_or(0, |vitals| vitals.last.index.0);
+    let last_revision = platform.world.vitals(node).map_or_default(|vitals| vitals.last.index.0);
     Ok(Saved { backup: Box::new(reader.finish().expect("it is whole")), last_revision })
 }
 

@@ -45,7 +45,8 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
     let otherwise =
         format!("the leader {} has crashed, and {} answers no write", name(leader), name(writer));
     must(world, "V14", within, &otherwise, |world| world.own_answer(write).is_some())?;
-    let elections = world.leader().zip(before).map_or(0, |((_, now), (_, then))| now.0 - then.0);
+    let elections =
+        world.leader().zip(before).map_or_default(|((_, now), (_, then))| now.0 - then.0);
     // A preferred leader may have taken over already.
     if elections > 1 + u64::from(has_preferences(world)) {
         return Err(Violation::new(

@@ -157,7 +157,7 @@ fn fill(
                 if term(world) != before => {}
             Answer::Written(Ok(_)) => {
                 // The checkers compare this number with their model.
-                let bytes = world.engine(node).map_or(0, |engine| engine.status().state_bytes);
+                let bytes = world.engine(node).map_or_default(|engine| engine.status().state_bytes);
                 if bytes > quota {
                     let what = format!(
                         "a new key takes the state to {bytes} bytes, but a member has a quota of \

@@ -32,7 +32,8 @@ pub(super) fn make_a_snapshot_due(
     let before = snapshots(world);
     let changes = vec![Request::Batch(Op::expire(OWN_KEY, Expiry::Never).into()); writes as usize];
     // A snapshot also has sessions and members.
-    let state = world.engine(node).map_or(0, |engine| engine.status().state_bytes + SIZE) as u64;
+    let state =
+        world.engine(node).map_or_default(|engine| engine.status().state_bytes + SIZE) as u64;
     let touched = 2 * SIZE as u64 * u64::from(writes);
     if all_succeed(world, node, changes, bounds)?
         && !world.setting.memory

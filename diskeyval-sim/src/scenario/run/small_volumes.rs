@@ -29,8 +29,8 @@ pub(super) fn writes_go_on(
     };
     (0..keys as usize).try_for_each(|key| write(world, core, bounds, key))?;
     converge(world, core, bounds)?;
-    let snapshot =
-        world.engine(leader).map_or(0, |engine| engine.status().state_bytes as u64) + (16 << 10);
+    let snapshot = world.engine(leader).map_or_default(|engine| engine.status().state_bytes as u64)
+        + (16 << 10);
     let volume = 2 * snapshot + segment * u64::from(tenths) / 10;
     // The files shrink before the volumes do.
     for node in core {

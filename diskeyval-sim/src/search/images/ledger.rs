@@ -17,7 +17,7 @@ pub(super) struct Line {
 
 impl Line {
     fn of(bytes: &Bytes) -> Line {
-        let term = Said::parse(bytes.clone()).map_or(0, |said| said.term.0);
+        let term = Said::parse(bytes.clone()).map_or_default(|said| said.term.0);
         Line { term, sum: xxh3_128(bytes) }
     }
 }

@@ -3,6 +3,7 @@
 //! is random.
 
 use core::time::Duration;
+use std::assert_matches;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
@@ -226,7 +227,7 @@ impl<W: Witness> Trio<W> {
         let ticket = self.set(node, key, len);
         self.until("a write is done", 3_000, |trio| trio.nodes[node].answers.contains_key(&ticket));
         let answer = self.nodes[node].answers.remove(&ticket);
-        assert!(matches!(answer, Some(Answer::Written(Ok(_)))), "a write comes to {answer:?}");
+        assert_matches!(answer, Some(Answer::Written(Ok(_))), "a write comes to {answer:?}");
     }
 
     pub(super) fn engine(&self, node: usize) -> Option<&Engine> {
@@ -243,7 +244,7 @@ impl<W: Witness> Trio<W> {
 
     /// Returns the last index that a node has applied.
     pub(super) fn applied(&self, node: usize) -> u64 {
-        self.engine(node).map_or(0, |engine| engine.vitals().applied.0)
+        self.engine(node).map_or_default(|engine| engine.vitals().applied.0)
     }
 
     /// Waits until a node leads. Disconnects other leaders for a while, as often as necessary.

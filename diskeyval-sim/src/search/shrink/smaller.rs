@@ -125,7 +125,7 @@ impl Smaller {
                 }
             }
             Stage::Sooner => {
-                let last = plan.deeds.last().map_or(Duration::ZERO, |deed| deed.at);
+                let last = plan.deeds.last().map_or_default(|deed| deed.at);
                 plan.setting.hostile = plan.setting.hostile.min(last + Duration::from_micros(1));
             }
             Stage::Halved { place, .. } => {

@@ -60,7 +60,7 @@ impl Conditions {
     }
 
     pub(super) fn longest_delay(&self, now: Time) -> Duration {
-        self.slow_tasks.filter(|(end, _)| now < *end).map_or(Duration::ZERO, |(_, delay)| delay)
+        self.slow_tasks.filter(|(end, _)| now < *end).map_or_default(|(_, delay)| delay)
     }
 
     pub(super) fn time_of_day(&self, place: Place, now: Time) -> Duration {
@@ -68,7 +68,7 @@ impl Conditions {
             .wrong_times
             .get(&place)
             .filter(|(end, _)| now < *end)
-            .map_or(0, |(_, ahead)| *ahead);
+            .map_or_default(|(_, ahead)| *ahead);
         Duration::from_secs(BEGINNING.saturating_add_signed(ahead)) + now.since(Time(0))
     }
 }

@@ -1,5 +1,6 @@
 //! The calls that start a new cluster.
 
+use std::mem::DropGuard;
 use std::time::Duration;
 
 use diskeyval_proto::{Backup, Doubt, Error, Instant, MemberRole, Recovery, Request, Status};
@@ -13,16 +14,6 @@ use crate::disk::recover::warn_if_ahead;
 pub(crate) const INIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const VOTERS_POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Wakes the driver when it is dropped, so that the engine learns at once of a request that was
-/// dropped before.
-struct Waking<'h>(&'h Handle);
-
-impl Drop for Waking<'_> {
-    fn drop(&mut self) {
-        drop(self.0.status());
-    }
-}
 
 impl Handle {
     /// Permits a new, empty cluster, and waits until it serves. Returns `false` if there is one
@@ -78,7 +69,8 @@ impl Handle {
     }
 
     async fn withdrawn_on_drop<T>(&self, answer: Pending<T>) -> Result<T, Error> {
-        let _waking = Waking(self);
+        // Wakes the driver, so that the engine learns at once of a request that was dropped before.
+        let _waking = DropGuard::new(self, |handle| drop(handle.status()));
         answer.await
     }
 

@@ -221,7 +221,10 @@ impl Handle {
                 if needs_attention(&error) {
                     return Some(Err(error));
                 }
-                crate::log::warn!(target: crate::log::HANDLE, node = %self.id(), %error, "a campaign cannot enter its queue, and keeps trying");
+                crate::log::warn!(
+                    target: crate::log::HANDLE, node = %self.id(), %error,
+                    "a campaign cannot enter its queue, and keeps trying"
+                );
                 interval = interval.saturating_mul(2);
                 report_at = self.now() + interval;
             }

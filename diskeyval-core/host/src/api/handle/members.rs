@@ -158,7 +158,11 @@ impl Handle {
             .ask(Request::Recover, answered!(Recovered))
             .await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
-        log::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
+        log::warn!(
+            target: log::HANDLE, %node,
+            "forced the new cluster {cluster} from this node, with all entries up to {kept} of the \
+             cluster {former}"
+        );
         Ok(recovery)
     }
 

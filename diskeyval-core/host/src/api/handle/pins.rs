@@ -151,8 +151,11 @@ impl Pins {
                 (0..pins.len()).min_by_key(|at| *lock(&pins[*at].read_at) + pins[*at].precedence)
         {
             lock(&pins.remove(idlest).state).release();
-            warn!(target: log::HANDLE, node = %self.0.id(), "a slow reader of an export, listing or backup was cut off: \
-                readers would have kept more than {max_bytes} bytes of old values in memory");
+            warn!(
+                target: log::HANDLE, node = %self.0.id(),
+                "a slow reader of an export, listing or backup was cut off: readers would have \
+                 kept more than {max_bytes} bytes of old values in memory"
+            );
         }
         readers.pins = pins.iter().map(Arc::downgrade).collect();
         present

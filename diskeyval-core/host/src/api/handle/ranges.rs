@@ -38,10 +38,10 @@ impl Handle {
 
     /// Returns a page of a range.
     pub async fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<Page, Error> {
-        #[cfg(feature = "inspect")]
-        return self.read_short_page(scan.into(), read).await;
-        #[cfg(not(feature = "inspect"))]
-        self.read_page(scan.into(), read).await
+        cfg_select! {
+            feature = "inspect" => self.read_short_page(scan.into(), read).await,
+            _ => self.read_page(scan.into(), read).await,
+        }
     }
 
     pub(crate) async fn read_page(&self, scan: Scan, read: Read) -> Result<Page, Error> {

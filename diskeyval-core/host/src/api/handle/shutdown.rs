@@ -55,7 +55,8 @@ pub(crate) async fn stop_after_holders(shared: &Arc<NodeShared>, first: impl Fut
     if handle.within(patience, released).await.is_none() {
         warn!(
             target: log::HANDLE, node = %handle.id(), locks = held.spared().len(),
-            "the node stops while its program holds locks, so the next holders may wait for the TTL: drop a lock or lease as soon as it is lost, and before `end()`"
+            "the node stops while its program holds locks, so the next holders may wait for the \
+             TTL: drop a lock or lease as soon as it is lost, and before `end()`"
         );
     }
     shared.stop();

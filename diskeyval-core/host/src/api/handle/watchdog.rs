@@ -182,6 +182,8 @@ fn may_be_withdrawn(request: &Request) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use diskeyval_proto::testkit::id;
     use diskeyval_proto::{Answer, Command, Limits, Ticket};
 
@@ -213,21 +215,21 @@ mod tests {
         ticks(&handle, &mut silent, 4 + SILENT_TICKS);
         assert!(seen.try_take().is_none() && unseen.try_take().is_none(), "too early");
         ticks(&handle, &mut silent, 1);
-        assert!(matches!(seen.try_take(), Some(Err(Error::Unknown(Doubt::Deadline { .. })))));
+        assert_matches!(seen.try_take(), Some(Err(Error::Unknown(Doubt::Deadline { .. }))));
         assert_eq!(dropped.take(), [Ticket(7)], "the next acknowledged write settles it");
-        assert!(matches!(read.try_take(), Some(Err(Error::Refused(Refusal::Blocked { .. })))));
-        assert!(matches!(unseen.try_take(), Some(Err(Error::Refused(Refusal::Blocked { .. })))));
-        assert!(matches!(released.try_take(), Some(Err(Error::Unknown(_)))));
+        assert_matches!(read.try_take(), Some(Err(Error::Refused(Refusal::Blocked { .. }))));
+        assert_matches!(unseen.try_take(), Some(Err(Error::Refused(Refusal::Blocked { .. }))));
+        assert_matches!(released.try_take(), Some(Err(Error::Unknown(_))));
         assert!(patient.try_take().is_none() && watch.try_take().is_none());
         let left = handle.shared().take_requests();
-        assert!(matches!(
+        assert_matches!(
             left[..],
             [
                 (Request::Get { .. }, ..),
                 (Request::Watch { .. }, ..),
                 (Request::EndLease { .. }, ..)
             ]
-        ));
+        );
     }
 
     #[test]

@@ -54,7 +54,8 @@ impl Receiver {
         {
             warn!(
                 target: log::SIGNALS,
-                "the program has not called `wait` again within {KEPT_FOR:?} of the signal, so the library ends it: to finish longer work, keep one future of `wait`"
+                "the program has not called `wait` again within {KEPT_FOR:?} of the signal, so the \
+                 library ends it: to finish longer work, keep one future of `wait`"
             );
         }
         self.decided().await

@@ -52,7 +52,7 @@ pub(super) fn number<T: FromStr>(text: &str) -> Result<T, &'static str> {
 /// `B` may follow.
 pub(super) fn bytes<T: TryFrom<u64>>(text: &str) -> Result<T, &'static str> {
     let unit = |unit: &str| {
-        let unit = unit.strip_suffix('b').unwrap_or(unit);
+        let unit = unit.trim_suffix('b');
         let (letter, base) = unit
             .strip_suffix('i')
             .filter(|letter| !letter.is_empty())

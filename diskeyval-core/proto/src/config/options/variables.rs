@@ -309,6 +309,7 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use alloc::string::ToString;
+    use core::assert_matches;
     use core::time::Duration;
 
     use super::*;
@@ -372,10 +373,7 @@ mod tests {
             ("DISKEYVAL_CONFIG=hidden", "only the command"),
         ] {
             let warnings = read(&format!("DISKEYVAL_ID=a\n{line}")).expect(line).warnings;
-            assert!(
-                matches!(&warnings[..], [one] if one.contains(said) && !one.contains("hidden")),
-                "{warnings:?}"
-            );
+            assert_matches!(&warnings[..], [one] if one.contains(said) && !one.contains("hidden"));
         }
     }
 

@@ -452,7 +452,7 @@ impl Autopilot {
                 return None;
             }
             let progress = node.raft.progress(&seat.id)?;
-            let stored = (progress.matched, progress.received.map_or(0, |(_, bytes)| bytes));
+            let stored = (progress.matched, progress.received.map_or_default(|(_, bytes)| bytes));
             Some((
                 seat.id.clone(),
                 ProgressSample {

@@ -103,7 +103,7 @@ impl Autopilot {
         let discovery = self.discovery.as_ref();
         let replace_after = discovery.map_or(Duration::MAX, |discovery| discovery.replace_after);
         Roles {
-            voters: discovery.map_or(0, |discovery| discovery.voters),
+            voters: discovery.map_or_default(|discovery| discovery.voters),
             members: members
                 .members()
                 .map(|seat| self.observe(node, members, seat, replace_after))
@@ -174,10 +174,8 @@ impl Autopilot {
         let id = seat.id.clone();
         let is_voter = members.seat(&id).is_some();
         let liveness = self.observations.members.get(&id);
-        let silence =
-            liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.last_contact));
-        let idleness =
-            liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.worked_at));
+        let silence = liveness.map_or_default(|liveness| node.now.since(liveness.last_contact));
+        let idleness = liveness.map_or_default(|liveness| node.now.since(liveness.worked_at));
         let ready_at = liveness.and_then(|liveness| liveness.ready_at);
         let is_barred = !is_voter && (self.is_duplicate(node, &id) || node.raft.is_disk_full(&id));
         let health = if silence >= replace_after {

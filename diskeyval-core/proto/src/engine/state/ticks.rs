@@ -81,8 +81,7 @@ impl ExpiryClock {
         max_step: Duration,
         expiries: &Expiries,
     ) {
-        let elapsed =
-            self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
+        let elapsed = self.last_turn.replace(now).map_or_default(|last_turn| now.since(last_turn));
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
         mutate!(counted, StallsSlowTtls => counted.min(Duration::from_millis(300)));

@@ -1,6 +1,7 @@
 //! A damaged node that recovers alone on a full disk.
 
 use alloc::vec::Vec;
+use core::assert_matches;
 use core::time::Duration;
 
 use crate::config::Config;
@@ -117,7 +118,7 @@ impl Turns {
 fn a_recovery_on_a_full_disk_changes_nothing() {
     let before = damaged();
     let mut turns = Turns::start(before.clone());
-    assert!(matches!(turns.engine.status().standing, Standing::Damaged(_)));
+    assert_matches!(turns.engine.status().standing, Standing::Damaged(_));
     turns.is_full_for = |op| matches!(op, DiskOp::Create { .. });
     let answer = turns.recover();
     let Some(Answer::Recovered(Err(Error::Refused(Refusal::NothingToRecover { why })))) = &answer
@@ -125,7 +126,7 @@ fn a_recovery_on_a_full_disk_changes_nothing() {
         panic!("{answer:?}");
     };
     assert!(why.contains("make room"), "{why}");
-    assert!(matches!(turns.engine.status().standing, Standing::Damaged(_)));
+    assert_matches!(turns.engine.status().standing, Standing::Damaged(_));
     assert_eq!(turns.folder, before);
     turns.is_full_for = |_| false;
     turns.recover();
@@ -145,5 +146,5 @@ fn a_recovered_node_waits_for_room_for_its_log() {
     turns.is_full_for = |_| false;
     turns.until(Duration::from_secs(12));
     assert!(turns.engine.is_leader(), "{:?}", turns.engine.status());
-    assert!(matches!(turns.answers[..], [Answer::Recovered(Ok(_))]), "{:?}", turns.answers);
+    assert_matches!(turns.answers[..], [Answer::Recovered(Ok(_))], "{:?}", turns.answers);
 }

@@ -3,6 +3,7 @@
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::assert_matches;
 use core::time::Duration;
 
 use crate::config::{Config, Settings};
@@ -80,7 +81,7 @@ fn a_snapshot_is_written_when_it_is_asked_for() {
     let mut node = start(Folder::default(), 1);
     node.set("k", 10).expect("a write");
     node.ask(Request::Snapshot);
-    assert!(matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_)))));
+    assert_matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_))));
     assert_eq!(node.restart().keys(), 1);
 }
 
@@ -95,9 +96,9 @@ fn changes_are_not_reported_again_after_a_restart() {
         .iter()
         .filter(|e| matches!(e, Event::Change(_) | Event::Resync { .. }))
         .collect();
-    assert!(
-        matches!(told[..], [Event::Resync { .. }, Event::Change(change)] if change.key == "after"),
-        "{told:?}"
+    assert_matches!(
+        told[..],
+        [Event::Resync { .. }, Event::Change(change)] if change.key == "after"
     );
 }
 
@@ -147,12 +148,13 @@ fn a_failed_sync_halts_the_node_and_acknowledges_nothing() {
         _ => None,
     };
     let ended = node.set("lost", 10);
-    assert!(
-        matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. }))),
+    assert_matches!(
+        node.halted,
+        Some(Fault::Storage(StorageFault::Failed { .. })),
         "{:?}",
         node.halted
     );
-    assert!(matches!(ended, Err(Error::Unknown(_))), "it may have reached the disk: {ended:?}");
+    assert_matches!(ended, Err(Error::Unknown(_)), "it may have reached the disk: {ended:?}");
 }
 
 #[test]
@@ -162,8 +164,8 @@ fn a_request_to_stop_is_answered_even_if_the_disk_fails() {
     node.refuses =
         |op| matches!(op, DiskOp::Write { .. }).then(|| DiskError::Failed("broken".into()));
     node.ask(Request::Stop);
-    assert!(matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. }))));
-    assert!(matches!(node.answers[..], [Answer::Stopped]), "{:?}", node.answers);
+    assert_matches!(node.halted, Some(Fault::Storage(StorageFault::Failed { .. })));
+    assert_matches!(node.answers[..], [Answer::Stopped], "{:?}", node.answers);
 }
 
 #[test]
@@ -186,7 +188,7 @@ fn a_full_disk_refuses_writes_and_serves_reads_until_there_is_room() {
     assert_eq!(refused, Some(Error::Refused(Refusal::DiskFull)));
     assert_eq!(node.halted, None);
     node.ask(Request::Get { key: "k".into(), read: crate::io::Read::Linearizable });
-    assert!(matches!(node.answers.pop(), Some(Answer::Read(Ok(Some(_))))));
+    assert_matches!(node.answers.pop(), Some(Answer::Read(Ok(Some(_)))));
     node.refuses = nothing;
     node.advance(Duration::from_secs(2));
     node.set("there is room", 10).expect("a write");
@@ -210,7 +212,7 @@ fn a_node_without_room_to_start_reports_that_and_can_be_stopped() {
     let Some(Answer::Read(Err(refused))) = node.answers.pop() else { panic!("{:?}", node.answers) };
     assert!(refused.to_string().contains("no room on the disk"), "{refused}");
     node.ask(Request::Stop);
-    assert!(matches!(node.answers[..], [Answer::Stopped]), "{:?}", node.answers);
+    assert_matches!(node.answers[..], [Answer::Stopped], "{:?}", node.answers);
 }
 
 /// A retry can take a long time. Meanwhile the rest of the last segment is reserved for the
@@ -298,7 +300,7 @@ fn a_snapshot_without_room_is_repeated_after_a_pause() {
     node.refuses = nothing;
     node.ask_within(Duration::from_millis(9_500), Request::Snapshot);
     node.advance(Duration::from_secs(1));
-    assert!(matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_)))));
+    assert_matches!(node.answers.pop(), Some(Answer::Snapshot(Ok(_))));
 }
 
 /// A disk that finishes one batch of operations in each turn would need 16 turns for the next
@@ -404,7 +406,7 @@ fn an_idle_log_is_sealed_once_and_a_stopping_node_seals_its_log() {
     node.ops.clear();
     node.set("k", 10).expect("a write");
     node.ask(Request::Stop);
-    assert!(matches!(node.answers.pop(), Some(Answer::Stopped)));
+    assert_matches!(node.answers.pop(), Some(Answer::Stopped));
     assert_eq!(syncs(&node), 2, "the write, and one seal");
     assert_eq!(node.restart().keys(), 1);
 }

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::assert_matches;
 use core::mem::discriminant;
 use core::time::Duration;
 
@@ -63,7 +64,7 @@ fn stop_and(requests: impl IntoIterator<Item = Request>) -> Vec<Request> {
 fn a_stopping_node_serves_all_local_reads() {
     let mut node = node();
     let set = Request::Write(Command::set("k", "v"));
-    assert!(matches!(answers(node.turn(Instant::ZERO), [set])[..], [Answer::Written(Ok(_))]));
+    assert_matches!(answers(node.turn(Instant::ZERO), [set])[..], [Answer::Written(Ok(_))]);
     let answers = answers(node.turn(Instant::ZERO), stop_and(local_reads()));
     let served = matches!(
         &answers[..],

@@ -3,6 +3,7 @@
 
 use alloc::format;
 use alloc::string::ToString;
+use core::assert_matches;
 use core::time::Duration;
 
 use crate::config::Config;
@@ -194,7 +195,7 @@ fn released_entries_count_against_the_limit_of_the_log() {
     node.ask(Request::Write(Command::set("k", alloc::vec![0; 10_000])));
     node.advance(Duration::from_secs(1));
     let refused = Error::Refused(Refusal::LogFull { limit: 200_000 });
-    assert!(matches!(node.answers.pop(), Some(Answer::Written(Err(error))) if error == refused));
+    assert_matches!(node.answers.pop(), Some(Answer::Written(Err(error))) if error == refused);
 
     node.refuses = nothing;
     node.advance(Duration::from_secs(2));

@@ -1,6 +1,7 @@
 //! The memory limit of a running node falls and rises.
 
 use alloc::format;
+use core::assert_matches;
 use core::time::Duration;
 
 use crate::config::{Config, Limits};
@@ -62,12 +63,12 @@ fn a_store_above_its_lowered_quota_only_refuses_growth_until_the_limit_rises_aga
     );
     assert!(node.engine.state.watches.history.bytes() <= MIB);
     assert_eq!((quota(&node), node.engine.status().trouble), (Some(8), None));
-    assert!(matches!(node.set("new", 1), Err(Error::Refused(Refusal::OutOfMemory { .. }))));
+    assert_matches!(node.set("new", 1), Err(Error::Refused(Refusal::OutOfMemory { .. })));
     node.set("k0", 1_000_000).expect("a value that is not longer");
     node.ask(Request::Get { key: "k1".into(), read: Read::Linearizable });
-    assert!(matches!(node.answers.pop(), Some(Answer::Read(Ok(Some(_))))));
+    assert_matches!(node.answers.pop(), Some(Answer::Read(Ok(Some(_)))));
     node.ask(Request::Write(Command::delete("k1")));
-    assert!(matches!(node.answers.pop(), Some(Answer::Written(Ok(_)))));
+    assert_matches!(node.answers.pop(), Some(Answer::Written(Ok(_))));
     node.advance(Duration::from_secs(10));
     assert_eq!(node.engine.leases(), [1]);
 

@@ -13,6 +13,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::assert_matches;
 use core::time::Duration;
 
 use crate::client::Uplink;
@@ -284,7 +285,7 @@ impl Fleet {
                 0,
                 Request::Write(Command::set(format!("large/{key}"), alloc::vec![7; 30_000])),
             );
-            assert!(matches!(written, Answer::Written(Ok(_))), "{written:?}");
+            assert_matches!(written, Answer::Written(Ok(_)));
         }
     }
 
@@ -320,10 +321,7 @@ fn an_observer_reads_writes_and_reports_changes_through_the_loss_of_its_member()
     assert_eq!(fleet.changes(10), revisions);
     assert!(fleet.engine(10).is_ready() && fleet.engine(10).leader().is_some());
     let refused = fleet.ask(10, Request::TransferLeadership { to: None });
-    assert!(
-        matches!(refused, Answer::Transferred(Err(Error::Refused(Refusal::NotAdmitted { .. })))),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Answer::Transferred(Err(Error::Refused(Refusal::NotAdmitted { .. }))));
 }
 
 #[test]
@@ -334,7 +332,7 @@ fn an_observer_of_the_release_before_is_served_after_the_first_append() {
     fleet.until_it_is(11, &Standing::Observer);
     fleet.set(11, "1");
     let appended = fleet.ask(10, Request::Batch(Op::append("feed/", "a").into()));
-    assert!(matches!(&appended, Answer::Batched(Ok(result)) if result.applied), "{appended:?}");
+    assert_matches!(&appended, Answer::Batched(Ok(result)) if result.applied);
     let after = fleet.set(10, "2");
     assert_eq!(fleet.get(11, "k", Read::Linearizable), Some("2".into()));
     assert_eq!(fleet.changes(11).last(), Some(&after));
@@ -379,9 +377,9 @@ fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     assert_eq!(fleet.get(0, "held", Read::Linearizable), Some("v".into()));
     fleet.ask(0, Request::Write(Command::set("w", "v")));
     let seen = fleet.answer(watch);
-    assert!(
-        matches!(&seen, Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates.len() == 1),
-        "{seen:?}"
+    assert_matches!(
+        &seen,
+        Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates.len() == 1
     );
 }
 
@@ -395,10 +393,7 @@ fn a_write_that_is_on_its_way_at_the_admission_is_applied_once() {
     fleet.free_a_learner_slot(10);
     let added = fleet.answer(add);
     assert!(fleet.engine(10).is_member());
-    assert!(
-        matches!(&added, Answer::Batched(Ok(result)) if result.results == [OpResult::Value(1)]),
-        "{added:?}"
-    );
+    assert_matches!(&added, Answer::Batched(Ok(result)) if result.results == [OpResult::Value(1)]);
     fleet.set(10, "w");
     assert_eq!(fleet.get(0, "count", Read::Linearizable), Some("1".into()));
 }
@@ -462,7 +457,7 @@ fn answers_from_before_a_recovery_show_no_second_cluster() {
     }
     fleet.pass(BUDGET);
 
-    assert!(matches!(fleet.ask(0, Request::Recover), Answer::Recovered(Ok(_))));
+    assert_matches!(fleet.ask(0, Request::Recover), Answer::Recovered(Ok(_)));
     fleet.until(are_ready);
     fleet.pass(BUDGET);
     for node in fleet.running() {
@@ -484,7 +479,7 @@ fn a_frozen_member_costs_no_write_and_a_short_pause_moves_nobody() {
         );
         fleet.pass(Duration::from_millis(pause));
         fleet.frozen = None;
-        assert!(matches!(fleet.answer(write), Answer::Written(Ok(_))));
+        assert_matches!(fleet.answer(write), Answer::Written(Ok(_)));
         assert_eq!(fleet.member_of(observer) != member, moves);
     }
 }
@@ -527,13 +522,10 @@ fn a_lease_and_a_pending_write_outlive_the_place_of_their_process() {
     fleet.world.nodes[9].inbox.retain(|input| !matches!(input, Input::Received { .. }));
     fleet.frozen = None;
     let added = fleet.answer(add);
-    assert!(
-        matches!(&added, Answer::Batched(Ok(result)) if result.results == [OpResult::Value(1)]),
-        "{added:?}"
-    );
+    assert_matches!(&added, Answer::Batched(Ok(result)) if result.results == [OpResult::Value(1)]);
     fleet.until_it_is(9, &Standing::Observer);
     fleet.pass(Duration::from_secs(12));
     assert_eq!(fleet.get(0, "held", Read::Linearizable), Some("v".into()));
-    assert!(matches!(fleet.ask(9, Request::EndLease { handle: 1 }), Answer::LeaseEnded(Ok(()))));
+    assert_matches!(fleet.ask(9, Request::EndLease { handle: 1 }), Answer::LeaseEnded(Ok(())));
     assert_eq!(fleet.get(0, "held", Read::Linearizable), None);
 }

@@ -1,5 +1,6 @@
 //! Files of both formats. If a test here fails, the format has changed: give it a new version.
 
+use core::assert_matches;
 use std::boxed::Box;
 
 use super::super::inputs::Record;
@@ -170,7 +171,7 @@ fn full_recordings_are_written_and_read_as_ever() {
 
     let bytes = plain(Format::Full, &file);
     let (start, mut rest) = postcard::take_from_bytes::<Record<'_>>(&bytes).expect("a record");
-    assert!(matches!(start, Record::Start(_)));
+    assert_matches!(start, Record::Start(_));
     assert_eq!(rest, turn);
     let recording = open(&file).expect("a recording");
     assert_eq!(format!("{:?}", recording.settings()), format!("{:?}", recorded_settings()));

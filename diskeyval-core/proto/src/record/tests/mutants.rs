@@ -1,5 +1,6 @@
 //! A node that misbehaves is found by its full recording.
 
+use core::assert_matches;
 use std::process::Command;
 
 use super::*;
@@ -50,6 +51,6 @@ fn the_replay_names_the_rule_and_its_script_fails() {
         arm(None);
         played(&script);
         // The correct engine does something else with the same inputs.
-        assert!(matches!(replayed(&file), Ok((Step::Differs(_) | Step::Over { .. }, _))), "{name}");
+        assert_matches!(replayed(&file), Ok((Step::Differs(_) | Step::Over { .. }, _)), "{name}");
     }
 }

@@ -85,7 +85,7 @@ impl World {
 
     pub(crate) fn crash(&mut self, name: &str) {
         let process = self.process(name);
-        let durable = process.engine.take().map_or(0, |engine| engine.journal_durable());
+        let durable = process.engine.take().map_or_default(|engine| engine.journal_durable());
         process.inbox.clear();
         if let Some(lost) = self.node(name).disk.crash(durable) {
             self.say(format!("{name} loses {lost}"));
@@ -105,7 +105,7 @@ impl World {
 
     /// Performs the delayed disk operations. The node gets the results in its next turn.
     pub(crate) fn release_disk(&mut self, name: &str) {
-        let durable = self.engine(name).map_or(0, Engine::journal_durable);
+        let durable = self.engine(name).map_or_default(Engine::journal_durable);
         let (stored, inputs) = self.node(name).disk.release(durable);
         self.process(name).inbox.extend(inputs);
         self.say(format!("{name} stores {stored}"));

@@ -11,8 +11,9 @@ impl Facts {
     pub(super) fn check_reset_permission(&mut self, at: usize, to: usize, findings: &mut Findings) {
         self.may_reset(to);
         let node = &self.nodes[at];
-        let vouched =
-            self.leadership(node.now.term, node.storage).map_or(0, |leadership| leadership.vouched);
+        let vouched = self
+            .leadership(node.now.term, node.storage)
+            .map_or_default(|leadership| leadership.vouched);
         let commit = node.vitals.commit.0.max(vouched);
         let entry = self.committed_entry(commit).or_else(|| self.tree.at(node.now.last, commit));
         let Some(entry) = entry.filter(|_| commit > 0) else { return };

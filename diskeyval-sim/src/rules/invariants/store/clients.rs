@@ -51,7 +51,10 @@ impl StoreModel {
                 match is_as_expected {
                     true => (Outcome::Swapped { revision }, Some(Some(value))),
                     false => (
-                        Outcome::Mismatch { revision, actual: before.map_or(0, |it| it.revision) },
+                        Outcome::Mismatch {
+                            revision,
+                            actual: before.map_or_default(|it| it.revision),
+                        },
                         None,
                     ),
                 }

@@ -61,7 +61,7 @@ impl Expiries {
             End::With(_) => None,
         });
         let first = ends.chain(self.leases.values().map(|lease| lease.ends_at)).min();
-        let left = first.map_or(0, |first| first.saturating_sub(self.time));
+        let left = first.map_or_default(|first| first.saturating_sub(self.time));
         let most = self.time + (left / 8).clamp(2_000, 120_000);
         let former = self.time;
         self.time = former.max(time);

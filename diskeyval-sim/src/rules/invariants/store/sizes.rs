@@ -36,11 +36,12 @@ impl Sizes {
     /// Notes that a key changes from one length of its value to another. `None` means absent.
     pub(super) fn change(&mut self, key: usize, from: Option<usize>, to: Option<usize>) {
         let count = |value: Option<usize>| {
-            value.map_or(0, |value| QUOTA_PER_KEY + key + value.max(QUOTA_LEAST_VALUE))
+            value.map_or_default(|value| QUOTA_PER_KEY + key + value.max(QUOTA_LEAST_VALUE))
         };
         self.counted = self.counted + count(to) - count(from);
         // A key that expires is in two more indexes.
-        let [from, to] = [from, to].map(|value| value.map_or(0, |value| 3 * key + value + PER_KEY));
+        let [from, to] =
+            [from, to].map(|value| value.map_or_default(|value| 3 * key + value + PER_KEY));
         self.now = self.now + to - from;
         self.peak = self.peak.max(self.now);
         self.entry += from + to;

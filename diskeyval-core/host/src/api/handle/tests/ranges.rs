@@ -1,6 +1,8 @@
 //! Transactions that read ranges, add and append. Each case runs at a node, and as a remote client
 //! that fetches what it reads.
 
+use std::assert_matches;
+
 use bytes::Bytes;
 use diskeyval_proto::{Batch, Error, IntoBytes, Op, Refusal, Scan};
 
@@ -221,7 +223,7 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
         }
         assert_eq!(value(world, "done"), None);
         let alone = world.run_alone(handle.append("old/", ""));
-        assert!(matches!(alone, Err(Error::Refused(Refusal::NotApplied { .. }))), "{alone:?}");
+        assert_matches!(alone, Err(Error::Refused(Refusal::NotApplied { .. })));
         let most = handle.transaction(|tx| tx.range(KeyRange::prefix("many/").after("many/0000")));
         assert_eq!(world.run_alone(most).map(|pairs| pairs.len()), Ok(1000));
         let page =

@@ -5,7 +5,7 @@ use diskeyval_proto::{Error, Refusal};
 use super::*;
 
 fn number(found: Option<&[u8]>) -> usize {
-    found.map_or(0, |found| String::from_utf8_lossy(found).trim().parse().expect("a number"))
+    found.map_or_default(|found| String::from_utf8_lossy(found).trim().parse().expect("a number"))
 }
 
 /// Begins an update that adds 1, and returns the sum. `pad` gives the length of the value, or

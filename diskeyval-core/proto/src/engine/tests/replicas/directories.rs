@@ -1,5 +1,7 @@
 //! What an observer stores: restarts, admission, recovery, and bad disks.
 
+use core::assert_matches;
+
 use super::*;
 use crate::explain::problems::{ProblemKind, problems};
 use crate::types::FileName;
@@ -75,8 +77,9 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
     for (has_disks, restarts) in [(false, false), (true, false), (true, true)] {
         let mut fleet = Fleet::of(3, has_disks);
         let revision = fleet.set(10, "served");
-        assert!(
-            matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Err(_))),
+        assert_matches!(
+            fleet.ask(10, Request::Recover),
+            Answer::Recovered(Err(_)),
             "there is a leader"
         );
         for node in 0..9 {
@@ -88,7 +91,7 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
             fleet.run(node);
         }
         fleet.pass(Duration::from_secs(1));
-        assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_))));
+        assert_matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_)));
         assert_eq!(fleet.get(10, "k", Read::Linearizable), Some("served".into()));
 
         // While a member of their cluster runs, the others keep their data.
@@ -128,8 +131,9 @@ fn an_observer_with_a_hung_disk_says_so_takes_no_more_and_recovers() {
     fleet.fill(25);
     fleet.pass(Duration::from_secs(3));
     let status = fleet.engine(10).status();
-    assert!(
-        matches!(&status.standing, Standing::Waiting(why) if why.contains("its disk")),
+    assert_matches!(
+        &status.standing,
+        Standing::Waiting(why) if why.contains("its disk"),
         "{:?}",
         status.standing
     );
@@ -154,7 +158,7 @@ fn a_new_observer_is_ready_once_it_has_stored_the_state_and_keeps_its_member_unt
     assert!(!fleet.engine(10).is_ready());
     fleet.heal_disk();
     fleet.until_it_is(10, &Standing::Observer);
-    assert!(matches!(fleet.answer(write), Answer::Written(Ok(_))));
+    assert_matches!(fleet.answer(write), Answer::Written(Ok(_)));
     assert_eq!(fleet.engine(10).observer.uplink().and_then(Uplink::conn), conn);
 }
 
@@ -190,7 +194,7 @@ fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
                 .any(|problem| problem.kind == ProblemKind::TwoClusters)
         );
     }
-    assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_))));
+    assert_matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_)));
     assert_eq!(fleet.get(10, "k", Read::Linearizable), Some("served".into()));
 }
 
@@ -235,10 +239,7 @@ fn a_restarted_voter_is_a_member_while_it_lacks_a_majority_but_not_while_it_catc
     fleet.until(|fleet| fleet.engine(follower).status().standing == Standing::Member);
     let write = Request::Write(Command::set("k", "v"));
     let answer = fleet.ask(follower, write);
-    assert!(
-        matches!(answer, Answer::Written(Err(Error::Refused(Refusal::NoQuorum { .. })))),
-        "{answer:?}"
-    );
+    assert_matches!(answer, Answer::Written(Err(Error::Refused(Refusal::NoQuorum { .. }))));
     assert!(!fleet.engine(follower).is_ready());
-    assert!(matches!(fleet.engine(learner).status().standing, Standing::Waiting(_)));
+    assert_matches!(fleet.engine(learner).status().standing, Standing::Waiting(_));
 }

@@ -1,5 +1,7 @@
 //! What replicas keep in memory, and what they do when one of them gets less.
 
+use core::assert_matches;
+
 use super::*;
 use crate::explain::problems::problems;
 
@@ -104,7 +106,7 @@ fn a_follower_with_less_memory_takes_all_entries_and_is_no_trouble_for_the_other
     fleet.fill(200);
     assert_eq!(resize(&mut fleet, 16), [Some(4 * MIB); 3]);
     let refused = fleet.ask(0, Request::Write(Command::set("new", "v")));
-    assert!(matches!(refused, Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. })))));
+    assert_matches!(refused, Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. }))));
     fleet.fill(200);
     assert_eq!(resize(&mut fleet, 256), [Some(64 * MIB); 3]);
     assert_eq!(fleet.engine(follower).status().state_hash, fleet.engine(0).status().state_hash);

@@ -1,5 +1,7 @@
 //! `init` at replicas, which have a grace period of a second here.
 
+use core::assert_matches;
+
 use super::*;
 use crate::kv::{Backup, BackupReader};
 use crate::types::{Doubt, is_successor};
@@ -53,8 +55,9 @@ fn assert_refused(answer: Answer, says: &str) {
     let (Answer::Initialized(Err(error)) | Answer::Recovered(Err(error))) = &answer else {
         panic!("{answer:?}")
     };
-    assert!(
-        matches!(error, Error::Refused(Refusal::NotInitialized { why }) if why.contains(says)),
+    assert_matches!(
+        error,
+        Error::Refused(Refusal::NotInitialized { why }) if why.contains(says),
         "{error}"
     );
 }
@@ -66,16 +69,13 @@ fn replicas_wait_and_name_init_and_one_call_at_any_of_them_founds_without_anothe
         assert!(fleet.has_no_cluster());
         for node in 0..4 {
             let standing = fleet.engine(node).status().standing;
-            assert!(
-                matches!(&standing, Standing::Founding(why) if why.contains("ctl init")),
-                "{standing:?}"
-            );
+            assert_matches!(&standing, Standing::Founding(why) if why.contains("ctl init"));
         }
         let began = fleet.world.now;
         let ticket = fleet.world.ask(asked, Request::Init, BUDGET);
         fleet.until(|fleet| !fleet.has_no_cluster());
         assert!(fleet.world.now.since(began) < Duration::from_millis(500));
-        assert!(matches!(fleet.answer(ticket), Answer::Initialized(Ok(true))));
+        assert_matches!(fleet.answer(ticket), Answer::Initialized(Ok(true)));
         fleet.await_one_cluster();
     }
 }
@@ -116,10 +116,10 @@ fn a_dropped_init_permits_nothing_any_more() {
     let ticket = fleet.world.ask(2, Request::Init, BUDGET);
     fleet.pass(Duration::from_millis(500));
     fleet.world.nodes[2].inbox.push(Input::Dropped { ticket });
-    assert!(matches!(
+    assert_matches!(
         fleet.answer(ticket),
         Answer::Initialized(Err(Error::Unknown(Doubt::Deadline { .. })))
-    ));
+    );
     fleet.pass(LONG);
     assert!(fleet.has_no_cluster());
 }
@@ -130,7 +130,7 @@ fn a_backup_at_any_replica_gives_its_keys_and_higher_revisions() {
     for asked in 0..3 {
         let mut fleet = waiting(3, asked > 0);
         let answer = fleet.ask(asked, Request::InitFrom { backup: backup.clone() });
-        assert!(matches!(answer, Answer::Recovered(Ok(_))), "{answer:?}");
+        assert_matches!(answer, Answer::Recovered(Ok(_)));
         fleet.await_one_cluster();
         assert_eq!(fleet.get((asked + 1) % 3, "k", Read::Linearizable), Some("saved".into()));
         assert!(is_successor(fleet.set(0, "new"), last));
@@ -144,8 +144,8 @@ fn of_calls_at_once_the_backup_at_the_lower_id_wins() {
         .map(|node| fleet.world.ask(node, Request::InitFrom { backup: backup.clone() }, BUDGET));
     let plain = fleet.world.ask(0, Request::Init, BUDGET);
     assert_refused(fleet.answer(restores[0]), "n02 is starting the cluster from a backup");
-    assert!(matches!(fleet.answer(restores[1]), Answer::Recovered(Ok(_))));
-    assert!(matches!(fleet.answer(plain), Answer::Initialized(Ok(false))));
+    assert_matches!(fleet.answer(restores[1]), Answer::Recovered(Ok(_)));
+    assert_matches!(fleet.answer(plain), Answer::Initialized(Ok(false)));
     fleet.await_one_cluster();
     assert_eq!(fleet.get(0, "k", Read::Linearizable), Some("saved".into()));
 }
@@ -167,5 +167,5 @@ fn an_init_reports_its_cluster_although_a_backup_has_come_too_late() {
     let plain = fleet.world.ask(2, Request::Init, BUDGET);
     fleet.until(|fleet| !fleet.has_no_cluster());
     assert_refused(fleet.ask(2, Request::InitFrom { backup }), "there is a cluster");
-    assert!(matches!(fleet.answer(plain), Answer::Initialized(Ok(true))));
+    assert_matches!(fleet.answer(plain), Answer::Initialized(Ok(true)));
 }

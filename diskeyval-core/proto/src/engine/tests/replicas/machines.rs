@@ -1,5 +1,7 @@
 //! Replicas that are short of memory or stop, and watches that are ahead.
 
+use core::assert_matches;
+
 use super::*;
 use crate::engine::own::Phase;
 use crate::explain::problems::problems;
@@ -47,8 +49,9 @@ fn a_watch_gets_a_gap_if_it_is_ahead_of_the_cluster_but_not_if_its_node_lags() {
     for node in [learner, 10] {
         let last = fleet.set(leader, "a");
         let answer = fleet.ask(node, watch(last + 100));
-        assert!(
-            matches!(answer, Answer::Watched(Ok(Watched::Gap { view })) if view.revision() >= last)
+        assert_matches!(
+            answer,
+            Answer::Watched(Ok(Watched::Gap { view })) if view.revision() >= last
         );
 
         fleet.frozen = Some(node);
@@ -59,8 +62,9 @@ fn a_watch_gets_a_gap_if_it_is_ahead_of_the_cluster_but_not_if_its_node_lags() {
         fleet.pass(Duration::from_millis(200));
         let next = fleet.set(leader, "c");
         let answer = fleet.answer(ticket);
-        assert!(
-            matches!(answer, Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates[0].revision == next)
+        assert_matches!(
+            answer,
+            Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates[0].revision == next
         );
     }
 }

@@ -1,5 +1,7 @@
 //! Replicas that the name does not list.
 
+use core::assert_matches;
+
 use super::*;
 use crate::fleet::replicas::{Probe, ReplicaState};
 use crate::identity::Identity;
@@ -26,12 +28,12 @@ fn blank_replicas_found_nothing_beside_an_unlisted_observer_and_recover_keeps_it
         }
         for blank in 11..14 {
             let standing = fleet.engine(blank).status().standing;
-            assert!(
-                matches!(&standing, Standing::Waiting(why) if why.ends_with("such as n10 at h10:1")),
-                "{standing:?}"
+            assert_matches!(
+                &standing,
+                Standing::Waiting(why) if why.ends_with("such as n10 at h10:1")
             );
         }
-        assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_))));
+        assert_matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Ok(_)));
         fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
         assert_eq!(fleet.get(13, "k", Read::Linearizable).as_deref(), Some(&b"last"[..]));
         assert_eq!(fleet.engine(13).status().keys, 4);
