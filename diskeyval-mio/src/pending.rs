@@ -81,7 +81,8 @@ impl<T> Pending<T> {
     /// ```
     /// # fn example(node: &diskeyval_mio::Node) {
     /// let (sender, results) = std::sync::mpsc::channel();
-    /// node.submit(diskeyval_mio::Command::set("k", "v")).on_complete_inline(move |result| _ = sender.send(result));
+    /// let write = node.submit(diskeyval_mio::Command::set("k", "v"));
+    /// write.on_complete_inline(move |result| _ = sender.send(result));
     /// # }
     /// ```
     pub fn on_complete_inline(self, f: impl FnOnce(Result<T, Error>) + Send + 'static)

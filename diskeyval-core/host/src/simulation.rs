@@ -2,7 +2,8 @@
 //! simulated time and without threads. `diskeyval-core` does not re-export this module.
 //!
 //! ```text
-//! simulator: inputs ──▶ Driver ──▶ Turns ──▶ Driver ──▶ simulator: messages, disk operations, what the program has got
+//! simulator: inputs ──▶ Driver ──▶ Turns ──▶ Driver
+//!    ──▶ simulator: messages, disk operations, what the program has got
 //! ```
 
 mod context;

@@ -362,7 +362,8 @@ impl Config {
     /// use diskeyval_core::Config;
     ///
     /// for (variable, dir) in [("/volume", "/volume"), ("", "data")] {
-    ///     let config = Config::from_variables([("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_DATA", variable)])?;
+    ///     let variables = [("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_DATA", variable)];
+    ///     let config = Config::from_variables(variables)?;
     ///     assert_eq!(config.persist_by_default("data").persistence.unwrap().dir, dir);
     /// }
     /// # Ok::<(), diskeyval_core::ConfigError>(())

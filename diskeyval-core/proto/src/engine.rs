@@ -84,8 +84,11 @@ use wiring::standing::{self, refusal};
 /// let mut engine = Engine::open(settings, Seed::from_u64(1));
 /// let mut turn = engine.turn(Instant::ZERO);
 /// let command = Command::Set { key: "k".into(), value: "v".into() };
-/// turn.input(Input::Ask { ticket: Ticket(1), request: Request::Write(command), budget: Duration::from_secs(1) });
-/// let answered = turn.end().any(|effect| matches!(effect, Effect::Answer { answer: Answer::Written(Ok(_)), .. }));
+/// let (request, budget) = (Request::Write(command), Duration::from_secs(1));
+/// turn.input(Input::Ask { ticket: Ticket(1), request, budget });
+/// let answered = turn
+///     .end()
+///     .any(|effect| matches!(effect, Effect::Answer { answer: Answer::Written(Ok(_)), .. }));
 /// assert!(answered);
 /// # Ok::<(), ConfigError>(())
 /// ```

@@ -2,8 +2,8 @@
 //! of them.
 //!
 //! ```text
-//! turns ──▶ FlightRecorder ──▶ FlightRecording: what happened lately, without keys and values ──▶ diskeyval timeline
-//!       └─▶ FullRecorder ────▶ every input since the start ──▶ Replay: engine, rules, script ──▶ diskeyval replay
+//! turns ─┬─▶ FlightRecorder ──▶ what happened lately, no keys or values ──▶ diskeyval timeline
+//!        └─▶ FullRecorder ────▶ every input since the start ──▶ Replay ───▶ diskeyval replay
 //! ```
 //!
 //! Nothing here uses a file, a thread or a clock: `host` does that for the adapters.

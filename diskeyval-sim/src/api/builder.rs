@@ -68,15 +68,22 @@ pub use outcome::{Hunted, Outcome};
 ///
 ///     fn answered(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: Ticket, answer: &Answer) {
 ///         match answer {
-///             Answer::Read(Ok(None)) => drop(hands.compare_and_set(node, "count", Expect::Absent, "1")),
+///             Answer::Read(Ok(None)) => {
+///                 drop(hands.compare_and_set(node, "count", Expect::Absent, "1"))
+///             }
 ///             Answer::Read(Ok(Some(found))) => {
 ///                 let next = (number(&found.value) + 1).to_string();
 ///                 match self.swaps {
-///                     true => hands.compare_and_set(node, "count", Expect::Revision(found.revision), next),
+///                     true => {
+///                         let expect = Expect::Revision(found.revision);
+///                         hands.compare_and_set(node, "count", expect, next)
+///                     }
 ///                     false => hands.set(node, "count", next),
 ///                 };
 ///             }
-///             Answer::Written(Ok(Outcome::Set { .. } | Outcome::Swapped { .. })) => self.counted += 1,
+///             Answer::Written(Ok(Outcome::Set { .. } | Outcome::Swapped { .. })) => {
+///                 self.counted += 1
+///             }
 ///             _ => {} // refused, unknown, or another node was faster: the next tick tries again
 ///         }
 ///     }
@@ -239,7 +246,11 @@ impl Builder {
     /// ```
     /// # use std::time::Duration;
     /// let ms = Duration::from_millis;
-    /// let regions = diskeyval_sim::Sim::builder().nodes(3).round_trip(0, 1, ms(20)).round_trip(0, 2, ms(70)).round_trip(1, 2, ms(90));
+    /// let regions = diskeyval_sim::Sim::builder()
+    ///     .nodes(3)
+    ///     .round_trip(0, 1, ms(20))
+    ///     .round_trip(0, 2, ms(70))
+    ///     .round_trip(1, 2, ms(90));
     /// # regions.build().expect("possible");
     /// ```
     pub fn round_trip(mut self, one: usize, other: usize, time: Duration) -> Builder {

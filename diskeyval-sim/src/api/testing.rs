@@ -28,7 +28,8 @@ use cluster::{Service, Shared};
 ///
 /// diskeyval_sim::test(7, |cluster| async move {
 ///     cluster.recovered().await;
-///     let written = cluster.on_leader(|node: Handle| async move { node.set("k", "v").await }).await;
+///     let write = |node: Handle| async move { node.set("k", "v").await };
+///     let written = cluster.on_leader(write).await;
 ///     assert!(matches!(written, Some(Ok(_))));
 /// });
 /// ```

@@ -222,7 +222,8 @@ impl Step {
         let has_discovery = Discovery::of(plan).is_some();
         let is_void = |deed: &Deed| {
             has_discovery
-                && matches!(&deed.what, What::Disturb(it) if Fault::NEED_FIXED_PEERS.contains(&it.fault))
+                && matches!(&deed.what, What::Disturb(it)
+                    if Fault::NEED_FIXED_PEERS.contains(&it.fault))
         };
         plan.deeds
             .iter()

@@ -20,7 +20,8 @@
 //! impl Program for Workers {
 //!     fn up(&mut self, hands: &mut Hands<'_, '_>, node: usize) {
 //!         self.workers.insert(node, Worker::default());
-//!         hands.wake_node_in(node, std::time::Duration::from_millis(50), 0); // fires only in this process run
+//!         // This fires only in this process run.
+//!         hands.wake_node_in(node, std::time::Duration::from_millis(50), 0);
 //!     }
 //!
 //!     fn down(&mut self, _: &mut Hands<'_, '_>, node: usize) {

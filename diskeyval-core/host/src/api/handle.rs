@@ -2,7 +2,8 @@
 //! simulator share them.
 //!
 //! ```text
-//! store/: the calls of programs ──▶ Handle: requests and procedures ──▶ Inbox ──▶ the engine's driver
+//! store/ ──────────▶ Handle ────────────────▶ Inbox ──▶ the driver of the engine
+//! calls of programs  requests and procedures
 //! ```
 //!
 //! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an

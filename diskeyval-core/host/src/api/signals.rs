@@ -92,7 +92,10 @@ impl SignalGuard {
     /// meanwhile. A second Ctrl-C still ends the process at once.
     ///
     /// ```no_run
-    /// # async fn example(node: diskeyval_smol::Node, listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
+    /// # async fn example(
+    /// #     node: diskeyval_smol::Node,
+    /// #     listener: tokio::net::TcpListener,
+    /// # ) -> Result<(), Box<dyn std::error::Error>> {
     /// let signals = node.end_on_signals()?;
     /// axum::serve(listener, axum::Router::new()).with_graceful_shutdown(signals.wait()).await?;
     /// node.end().await;

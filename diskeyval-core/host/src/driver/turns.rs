@@ -2,7 +2,9 @@
 //! loop of the program runs it.
 //!
 //! ```text
-//! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
+//! adapter: wait, collect what has arrived
+//!    ──▶ read the clock ──▶ one turn of the engine
+//!    ──▶ adapter: perform its effects
 //! ```
 
 mod driven;

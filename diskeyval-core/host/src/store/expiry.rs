@@ -255,7 +255,8 @@ impl<K> Store<K> {
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// let alive = node.lease(Duration::from_secs(10)).await?;
-    /// node.set_with("workers/7", "10.0.0.7:80", &alive).await?; // gone within 10 s if this process dies
+    /// // The key is gone within 10 s if this process dies.
+    /// node.set_with("workers/7", "10.0.0.7:80", &alive).await?;
     /// # Ok(())
     /// # }
     /// ```

@@ -90,7 +90,7 @@ impl<K> Store<K> {
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// match node.compare_and_set("owner", Expect::Absent, "worker-1").await? {
-    ///     Swap::Swapped { revision } => println!("worker-1 is the owner since revision {revision}"),
+    ///     Swap::Swapped { revision } => println!("worker-1 owns it since revision {revision}"),
     ///     Swap::Mismatch { .. } => println!("there is an owner already"),
     /// }
     /// # Ok(())

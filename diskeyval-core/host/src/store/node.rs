@@ -96,8 +96,12 @@ impl<A> Store<kind::Node<A>> {
     /// let mut events = node.events()?;
     /// while let Some(notice) = events.next().await {
     ///     match notice {
-    ///         Notice::Event(Event::Change(change)) => println!("{:?} = {:?}", change.key, change.value),
-    ///         Notice::Resync { .. } | Notice::Lagged { .. } => println!("{} keys now", node.view().await?.len()),
+    ///         Notice::Event(Event::Change(change)) => {
+    ///             println!("{:?} = {:?}", change.key, change.value)
+    ///         }
+    ///         Notice::Resync { .. } | Notice::Lagged { .. } => {
+    ///             println!("{} keys now", node.view().await?.len())
+    ///         }
     ///         _ => {}
     ///     }
     /// }

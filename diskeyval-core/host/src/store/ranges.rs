@@ -115,11 +115,12 @@ impl<K> Store<K> {
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Position, Watch, WatchEvent};
     ///
-    /// # async fn example(node: &diskeyval_smol::Node, stored: Position) -> Result<(), diskeyval_smol::Error> {
+    /// # use diskeyval_smol::{Error, Node};
+    /// # async fn example(node: &Node, stored: Position) -> Result<(), Error> {
     /// let mut orders = node.watch(Watch::from(KeyRange::prefix("orders/")).after(stored)).await?;
     /// while let Some(event) = orders.next().await {
     ///     match event {
-    ///         WatchEvent::Update(update) => println!("{:?} is now {:?}", update.key, update.value),
+    ///         WatchEvent::Update(update) => println!("{:?} = {:?}", update.key, update.value),
     ///         WatchEvent::Gap { .. } => println!("updates are missing: read the keys again"),
     ///         _ => {}
     ///     }

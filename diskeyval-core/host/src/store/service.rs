@@ -27,7 +27,9 @@ impl<K> Store<K> {
     /// of a process have made this call, all end at the same time.
     ///
     /// ```no_run
-    /// # async fn example(config: diskeyval_smol::Config) -> Result<(), diskeyval_smol::StartError> {
+    /// # async fn example(
+    /// #     config: diskeyval_smol::Config,
+    /// # ) -> Result<(), diskeyval_smol::StartError> {
     /// let node = diskeyval_smol::Node::start(config).await?;
     /// let _signals = node.end_on_signals()?;
     /// # Ok(())
@@ -60,7 +62,8 @@ impl<K> Store<K> {
     /// # fn example(store: diskeyval_smol::AnyStore) {
     /// // Each replica needs its own key. All clients of one name have the same `id()`.
     /// let (address, ttl) = ("10.0.0.7:80", std::time::Duration::from_secs(10));
-    /// tokio::spawn(async move { store.register(format!("replicas/{address}"), address, ttl).await });
+    /// let key = format!("replicas/{address}");
+    /// tokio::spawn(async move { store.register(key, address, ttl).await });
     /// # }
     /// ```
     ///

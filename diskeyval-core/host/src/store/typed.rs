@@ -91,7 +91,8 @@ impl<T: Serialize> Typed<'_, T> {
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// let seats = node.typed_json::<u32>();
-    /// let sale = [seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?), seats.set_op("sold", &1)?];
+    /// let take = seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?);
+    /// let sale = [take, seats.set_op("sold", &1)?];
     /// if !node.batch(sale).await?.applied {
     ///     println!("another sale came first");
     /// }
@@ -333,7 +334,8 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), Box<dyn std::error::Error>> {
     /// let accounts = node.typed_json::<u64>();
     /// let left = node.transaction(|tx| {
-    ///     let (ann, bob) = (accounts.get_in(tx, "ann")?.unwrap_or(0), accounts.get_in(tx, "bob")?.unwrap_or(0));
+    ///     let ann = accounts.get_in(tx, "ann")?.unwrap_or(0);
+    ///     let bob = accounts.get_in(tx, "bob")?.unwrap_or(0);
     ///     let left = ann.checked_sub(50).ok_or("too little money")?;
     ///     accounts.set_in(tx, "ann", &left)?;
     ///     accounts.set_in(tx, "bob", &(bob + 50))?;

@@ -19,7 +19,8 @@ impl Config {
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
-    /// let config = diskeyval_core::Config::new("node-1")?.persist_at(std::path::Path::new("data").join("node-1"))?;
+    /// let dir = std::path::Path::new("data").join("node-1");
+    /// let config = diskeyval_core::Config::new("node-1")?.persist_at(dir)?;
     /// assert!(config.persistence.is_some());
     /// # Ok::<(), diskeyval_core::ConfigError>(())
     /// ```

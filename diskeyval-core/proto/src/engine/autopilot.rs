@@ -81,9 +81,12 @@ impl Autopilot {
             settings: settings.discovery.is_some().then(|| Box::new(settings.clone())),
             founding_grace: settings.founding_grace * SILENT_GRACE_FACTOR,
             check_at: settings.discovery.as_ref().map(|_| Instant::ZERO),
-            is_one_address: settings.discovery.as_ref().is_some_and(
-                |discovery| matches!(&discovery.names[..], [name] if name.host().parse::<IpAddr>().is_ok()),
-            ),
+            is_one_address: settings.discovery.as_ref().is_some_and(|discovery| {
+                match &discovery.names[..] {
+                    [name] => name.host().parse::<IpAddr>().is_ok(),
+                    _ => false,
+                }
+            }),
             observations: Observations::default(),
             introductions: SmallMap::new(),
             host_names: SmallMap::new(),

@@ -250,7 +250,8 @@ impl Handover {
         let quiet = self.quiet.update(now, self.counts(now, successor));
         let has_linked_successor = successor == Successor::Linked;
         mutate!(has_linked_successor, AbsentRestEndsTheSilence => {
-            has_linked_successor || situation.temporary.is_some_and(|voter| voter.rest == Rest::None)
+            has_linked_successor
+                || situation.temporary.is_some_and(|voter| voter.rest == Rest::None)
         });
         let silence = self.silence.update(now, has_linked_successor);
         let waited = if self.hurries(situation) { silence } else { quiet };
@@ -258,7 +259,8 @@ impl Handover {
             || now >= self.deadline
             || self.overdue_after(situation).is_some_and(|limit| waited >= limit);
         mutate!(is_overdue, AwaitedVoterIsOverdue => {
-            is_overdue || self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout / 2)
+            is_overdue
+                || self.notice.is_some_and(|it| now.since(it.since) >= self.timeout / 2)
         });
         mutate!(is_overdue, EarlyRemoval => true);
         match self.notice {
@@ -324,9 +326,18 @@ impl Handover {
     fn overdue_after(&self, situation: Situation) -> Option<Duration> {
         let half = self.timeout / 2;
         let Some(TemporaryVoter { rest, .. }) = situation.temporary else { return Some(half) };
-        mutate!(rest, MinorityWaitsForHalf => if rest == Rest::Minority { Rest::Majority } else { rest });
-        mutate!(rest, MajorityHurries => if rest == Rest::Majority { Rest::Minority } else { rest });
-        mutate!(rest, LastVotersAreOverdue => if rest == Rest::None { Rest::Minority } else { rest });
+        mutate!(
+            rest,
+            MinorityWaitsForHalf => if rest == Rest::Minority { Rest::Majority } else { rest }
+        );
+        mutate!(
+            rest,
+            MajorityHurries => if rest == Rest::Majority { Rest::Minority } else { rest }
+        );
+        mutate!(
+            rest,
+            LastVotersAreOverdue => if rest == Rest::None { Rest::Minority } else { rest }
+        );
         match rest {
             Rest::Majority => Some(half),
             Rest::Minority => Some(half.min(MINORITY_QUIET)),

@@ -330,7 +330,10 @@ impl Roles {
             && (successor.machine.is_some() || after.in_zone < before.in_zone);
         let improves_spread = is_comparable && after < before;
         mutate!(improves_spread, VotesStayInOneZone => false);
-        mutate!(improves_spread, VotesFlap => improves_spread || (after == before && successor.zone.is_some()));
+        mutate!(
+            improves_spread,
+            VotesFlap => improves_spread || (after == before && successor.zone.is_some())
+        );
         if !previous.is_going() && !lasts_longer && !improves_spread {
             return None;
         }

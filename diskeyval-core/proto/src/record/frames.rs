@@ -142,20 +142,28 @@ mod tests {
     proptest! {
         #[test]
         fn messages_and_their_ids_do_not_depend_on_how_the_stream_is_split(
-            sizes in proptest::collection::vec(prop_oneof![0..8_u32, 630..650_u32, 0..2000_u32], 1..10),
+            sizes in proptest::collection::vec(
+                prop_oneof![0..8_u32, 630..650_u32, 0..2000_u32],
+                1..10,
+            ),
             piece in 1..700_usize,
         ) {
-            let frame = |size: &u32| [&size.to_le_bytes()[..], &vec![size.to_le_bytes()[0]; *size as usize]].concat();
+            let frame = |size: &u32| {
+                [&size.to_le_bytes()[..], &vec![size.to_le_bytes()[0]; *size as usize]].concat()
+            };
             let bytes: Vec<u8> = sizes.iter().flat_map(frame).collect();
             let frame_head = |piece: usize| {
                 let (mut stream, mut all) = (Stream::default(), Vec::new());
                 for piece in bytes.chunks(piece) {
-                    stream.push(piece, |frame_head| all.push((frame_head.size, frame_head.head.to_vec(), frame_head.id)));
+                    stream.push(piece, |frame_head| {
+                        all.push((frame_head.size, frame_head.head.to_vec(), frame_head.id))
+                    });
                 }
                 all
             };
             let whole = frame_head(bytes.len());
-            prop_assert!(whole.iter().map(|(size, ..)| *size).eq(sizes.iter().map(|size| *size as usize)));
+            let expected = sizes.iter().map(|size| *size as usize);
+            prop_assert!(whole.iter().map(|(size, ..)| *size).eq(expected));
             prop_assert_eq!(frame_head(piece), whole);
         }
     }

@@ -217,7 +217,9 @@ impl Cluster {
     ///
     /// diskeyval_sim::test(7, |cluster| async move {
     ///     let access = ClientAccess::to_write("web").unwrap().prefix("app/");
-    ///     let service = |client: Handle| async move { assert!(client.set("other", "key").await.is_err()) };
+    ///     let service = |client: Handle| async move {
+    ///         assert!(client.set("other", "key").await.is_err())
+    ///     };
     ///     cluster.roll_out_clients([access], 3, service, service);
     ///     cluster.recovered().await;
     ///     cluster.on_leader(|node: Handle| async move { node.set("other", "key").await }).await;

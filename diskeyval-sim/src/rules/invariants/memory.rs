@@ -152,7 +152,10 @@ impl Hasher for Slices {
     }
 
     // Signed numbers are passed on to these.
-    ignore!(write_u8: u8, write_u16: u16, write_u32: u32, write_u64: u64, write_u128: u128, write_usize: usize);
+    ignore!(
+        write_u8: u8, write_u16: u16, write_u32: u32, write_u64: u64, write_u128: u128,
+        write_usize: usize
+    );
 
     fn finish(&self) -> u64 {
         0

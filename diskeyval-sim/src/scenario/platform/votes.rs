@@ -248,8 +248,8 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
             MS * 50,
             "the cluster survives a crash beside the bad disks",
             |platform| {
-                // A replica that the plan has restarted is ready only when the dead voter is replaced,
-                // or is back.
+                // A replica that the plan has restarted is ready only when the dead voter is
+                // replaced, or is back.
                 fit.retain(|replica| processes.contains(&platform.world.process_of(*replica)));
                 Ok(platform.count_ready(&fit)? == fit.len() && !platform.is_late(began, limit))
             },

@@ -60,7 +60,8 @@ pub(super) fn end_with_clients(
     let term = highest_term(world, core);
     let is_at_flapping_node = |(holder, _): &(Holder, u64)| {
         world.setting.rest == Rest::Flapping
-            && matches!(holder, Holder::Client(client) if world.node_of_client(*client).is_some_and(|node| !core.contains(&node)))
+            && matches!(holder, Holder::Client(client)
+                if world.node_of_client(*client).is_some_and(|node| !core.contains(&node)))
     };
     let are_at_flapping_nodes: Vec<bool> = held.iter().map(is_at_flapping_node).collect();
     world.end_program();

@@ -120,7 +120,12 @@ kinds! {
         /// The nodes are so many replicas with discovery, on a platform that follows a scenario.
         /// Their times of waiting are divided by `haste`. The times of the plan count from so many
         /// decisions `after` the cue of the scenario.
-        Discovery = "discovery" { scenario: Scenario, replicas: u32 [1..=100], haste: u32 [1..=10], after: u32 [0..=100] },
+        Discovery = "discovery" {
+            scenario: Scenario,
+            replicas: u32 [1..=100],
+            haste: u32 [1..=10],
+            after: u32 [0..=100],
+        },
         /// With discovery, the replicas are in so many `zones`, and their directories are declared
         /// `temporary`.
         Platform = "platform" { zones: u32 [0..=7], temporary: bool },
@@ -133,10 +138,19 @@ kinds! {
         /// In the recovery phase, the links of the leader, or else of a follower, take `delay`
         /// longer and carry `rate` bytes a second. If that node is `starved`, it runs a tenth of
         /// the time.
-        SickMachine = "sick-machine" { leads: bool, delay: Duration [SHORT], rate: u32 [20_000..=u32::MAX], starved: bool },
+        SickMachine = "sick-machine" {
+            leads: bool,
+            delay: Duration [SHORT],
+            rate: u32 [20_000..=u32::MAX],
+            starved: bool,
+        },
         /// In the recovery phase, all links are equally bad for so many `seconds`, and a few
         /// writers keep them busy.
-        BadLinks = "bad-links" { delay: Duration [SHORT], rate: u32 [20_000..=u32::MAX], seconds: u32 [1..=3600] },
+        BadLinks = "bad-links" {
+            delay: Duration [SHORT],
+            rate: u32 [20_000..=u32::MAX],
+            seconds: u32 [1..=3600],
+        },
         /// In the recovery phase, the link from the leader to one follower takes `delay` longer.
         BadRoute = "bad-route" { delay: Duration [SHORT] },
         /// In the recovery phase, so many `keys` are overwritten. Each volume holds two snapshots,
@@ -164,7 +178,11 @@ kinds! {
         /// With discovery, replicas have a `handover` and a `stated` grace of so many seconds. In
         /// the scenarios `handover` and `orderly-restart`, the platform kills them after the `real`
         /// grace. For both, 0 stands for the default.
-        Grace = "grace" { handover: u32 [10..=600], stated: u32 [0..=3_600], real: u32 [0..=3_600] },
+        Grace = "grace" {
+            handover: u32 [10..=600],
+            stated: u32 [0..=3_600],
+            real: u32 [0..=3_600],
+        },
         /// In the scenarios `pressure`, `failover` and `orderly-restart`, so many remote `clients`
         /// use one node.
         Crowd = "crowd" { clients: u32 [1..=500] },

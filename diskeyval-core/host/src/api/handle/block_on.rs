@@ -104,8 +104,8 @@ fn wait_with<T>(
     }
 }
 
-/// A [`Runtime`] whose timers block the thread that [waits](wait) for them. A timer that an executor
-/// polls needs a thread of its own.
+/// A [`Runtime`] whose timers block the thread that [waits](wait) for them. A timer that an
+/// executor polls needs a thread of its own.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Blocking;
 

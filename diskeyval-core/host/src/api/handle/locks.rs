@@ -277,8 +277,8 @@ impl Campaign {
     /// It repeats what fails for a temporary reason, such as an outage, and logs a warning.
     ///
     /// # Errors
-    /// - [`Refusal::OutOfMemory`], [`Refusal::LeaseFull`] or [`Refusal::Damaged`], if that lasts for
-    ///   the time limit of a call. The campaign goes on.
+    /// - [`Refusal::OutOfMemory`], [`Refusal::LeaseFull`] or [`Refusal::Damaged`], if that lasts
+    ///   for the time limit of a call. The campaign goes on.
     /// - An error that cannot pass, such as a bad name or time to live, denied access, or
     ///   [`Refusal::Halted`]. It is returned once, and the campaign ends.
     ///

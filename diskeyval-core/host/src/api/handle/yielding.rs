@@ -18,7 +18,8 @@ const BUDGET: u8 = 64;
 const MAX_YIELDS: u8 = 16;
 
 thread_local! {
-    /// The calls of this thread that have ended without waiting, or yielded, since its task yielded.
+    /// The calls of this thread that have ended without waiting, or yielded, since its task
+    /// yielded.
     static SPENT: Cell<u8> = const { Cell::new(0) };
 }
 

@@ -65,10 +65,13 @@ impl Serializer for Walk<'_> {
     type Error = Error;
 
     readable! {
-        serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64) serialize_i128(i128)
-        serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64) serialize_u128(u128)
+        serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64)
+        serialize_i128(i128)
+        serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64)
+        serialize_u128(u128)
         serialize_bool(bool) serialize_char(char) serialize_str(&str) serialize_bytes(&[u8])
-        serialize_none() serialize_unit() serialize_unit_struct(Name) serialize_unit_variant(Name, u32, Name)
+        serialize_none() serialize_unit() serialize_unit_struct(Name)
+        serialize_unit_variant(Name, u32, Name)
     }
 
     nested! {
@@ -125,12 +128,20 @@ macro_rules! parts {
             type Ok = ();
             type Error = Error;
 
-            $(fn $method<T: Serialize + ?Sized>(&mut self, $(_: $name,)? part: &T) -> Result<(), Error> {
+            $(fn $method<T: Serialize + ?Sized>(
+                &mut self,
+                $(_: $name,)?
+                part: &T,
+            ) -> Result<(), Error> {
                 part.serialize(*self)
             })+
 
             $(fn $skip(&mut self, _: Name) -> Result<(), Error> {
-                self.refuse_if(!self.is_json, "postcard cannot skip a field: remove `skip_serializing_if`, or use `typed_json`")
+                self.refuse_if(
+                    !self.is_json,
+                    "postcard cannot skip a field: remove `skip_serializing_if`, or use \
+                     `typed_json`",
+                )
             })?
 
             readable! { end() }

@@ -76,7 +76,8 @@ impl<A> Store<kind::Node<A>> {
     /// use diskeyval_smol::NodeId;
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), Box<dyn std::error::Error>> {
-    /// let patient = node.with_timeout(std::time::Duration::from_secs(600)); // n4 may have to catch up
+    /// // n4 may have to catch up.
+    /// let patient = node.with_timeout(std::time::Duration::from_secs(600));
     /// patient.promote(&NodeId::new("n4")?).await?;
     /// # Ok(())
     /// # }

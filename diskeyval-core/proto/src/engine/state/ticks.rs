@@ -100,7 +100,11 @@ impl ExpiryClock {
     /// leader's own timestamps.
     pub(in crate::engine) fn follow(&mut self, raft: &Raft, kv: &Machine) {
         let is_from_other_leader = !raft.is_of_own_term(kv.applied());
-        mutate!(is_from_other_leader, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
+        mutate!(
+            is_from_other_leader,
+            CountsFromStampToStamp => true,
+            NewLeaderBeginsAtZero => false
+        );
         if is_from_other_leader {
             self.reading = Duration::from_millis(kv.expiries().time());
         }

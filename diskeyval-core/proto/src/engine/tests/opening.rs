@@ -191,7 +191,8 @@ fn a_restarted_node_keeps_its_identity_and_its_log() {
 }
 
 fn has_empty_seat(configuration: Configuration<'_>, name: &str) -> bool {
-    matches!(configuration, Configuration::Seats(_, members) if members.seat(&id(name)).is_some_and(|seat| seat.bound.is_none()))
+    matches!(configuration, Configuration::Seats(_, members)
+        if members.seat(&id(name)).is_some_and(|seat| seat.bound.is_none()))
 }
 
 #[test]

@@ -370,7 +370,8 @@ impl Engine {
             }
             Some(leader) if self.transport.is_linked(leader) => {
                 // A clone of the id costs two atomic operations.
-                if !matches!(self.requests.route(), Some(Route::There(to, route_term)) if to == leader && *route_term == term)
+                if !matches!(self.requests.route(), Some(Route::There(to, route_term))
+                    if to == leader && *route_term == term)
                 {
                     self.requests.set_route(Some(Route::There(leader.clone(), term)));
                 }

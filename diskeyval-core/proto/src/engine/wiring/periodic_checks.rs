@@ -49,9 +49,10 @@ impl Engine {
     /// belongs to another cluster.
     fn has_peer_in_other_cluster(&self) -> bool {
         let Some(genesis) = self.raft.log().genesis() else { return false };
-        self.transport
-            .peers()
-            .any(|peer| matches!(peer.state, PeerState::InCluster(cluster) if cluster != genesis.cluster))
+        self.transport.peers().any(|peer| match peer.state {
+            PeerState::InCluster(cluster) => cluster != genesis.cluster,
+            _ => false,
+        })
     }
 
     /// Advances the handover, and runs the periodic checks of the autopilot, which manages the

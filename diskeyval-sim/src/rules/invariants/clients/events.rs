@@ -88,15 +88,15 @@ impl Clients {
             match changes.get(next) {
                 Some(next) if is_applied => {
                     format!(
-                        "{node} reports the change of revision {reported}, but the next one is that \
-                         of revision {}",
+                        "{node} reports the change of revision {reported}, but the next one is \
+                         that of revision {}",
                         next.revision
                     )
                 }
                 _ => {
                     format!(
-                        "{node} reports the change of revision {reported}, which is not committed, or \
-                         not applied there"
+                        "{node} reports the change of revision {reported}, which is not committed, \
+                         or not applied there"
                     )
                 }
             }

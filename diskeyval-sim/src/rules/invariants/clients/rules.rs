@@ -1,5 +1,5 @@
-//! Names for the rules that answers and events can break. [`RULES`](crate::rules::invariants::RULES)
-//! states each of them.
+//! Names for the rules that answers and events can break.
+//! [`RULES`](crate::rules::invariants::RULES) states each of them.
 
 pub(super) const LINEARIZABLE: &str = "E1";
 pub(super) const AT_MOST_ONCE: &str = "E2";

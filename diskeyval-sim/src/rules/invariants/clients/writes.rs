@@ -92,7 +92,10 @@ impl Clients {
     /// Checks that no writer has declared a write as ended that a client still waits for.
     fn check_ended(&self, findings: &mut Findings) {
         let Some(ended) = self.store.ended().filter(|id| self.is_unique(id)) else { return };
-        let waits = |pending: &Pending| matches!(&pending.asked, Asked::Write(sent) if id_of(sent).as_ref() == Some(ended));
+        let waits = |pending: &Pending| match &pending.asked {
+            Asked::Write(sent) => id_of(sent).as_ref() == Some(ended),
+            _ => false,
+        };
         if let Some((ticket, pending)) =
             self.pending.iter().find(|(_, pending)| waits(pending) && !pending.is_dropped)
         {
@@ -241,8 +244,8 @@ impl Clients {
                 let (node, expected) =
                     (name(node), (&decision.owner, &decision.sent, &decision.outcome));
                 format!(
-                    "{node} answers {sent:?} with {answered:?}, but the result of entry {revision} is \
-                     {expected:?}"
+                    "{node} answers {sent:?} with {answered:?}, but the result of entry \
+                     {revision} is {expected:?}"
                 )
             });
         }

@@ -323,7 +323,9 @@ mod tests {
             1 => change.prop_map(Op::only_if_exists),
             1 => check,
             1 => key().prop_map(Op::check_none),
-            1 => (key(), 0..3u64).prop_map(|(key, least)| Op::check_count(KeyRange::all().before(key), least..=least + 2)),
+            1 => (key(), 0..3u64).prop_map(|(key, least)| {
+                Op::check_count(KeyRange::all().before(key), least..=least + 2)
+            }),
             2 => (key(), value()).prop_map(|(prefix, value)| Op::append(prefix, value)),
         ]
     }
@@ -331,18 +333,29 @@ mod tests {
     proptest! {
         #[test]
         fn the_state_of_a_node_is_that_of_the_model(
-            batches in prop::collection::vec((prop::collection::vec(op(), 1..8), any::<bool>()), 1..12),
+            batches in prop::collection::vec(
+                (prop::collection::vec(op(), 1..8), any::<bool>()),
+                1..12,
+            ),
         ) {
-            let (mut model, mut node) = (store(), state::State::founded(NodeId::new("n1").expect("a good name")));
+            let mut model = store();
+            let mut node = state::State::founded(NodeId::new("n1").expect("a good name"));
             prop_assert_eq!(node.open_session(Incarnation(1), 1), Some(2));
             for (seq, (ops, is_independent)) in (1..).zip(batches) {
-                let batch = if is_independent { Batch::from(ops).independent() } else { ops.into() };
+                let batch = Batch::from(ops);
+                let batch = if is_independent { batch.independent() } else { batch };
                 // Some contradict themselves, and are refused.
-                let Some((result, changes)) = node.batch(2, seq, seq, batch.clone()) else { continue };
+                let Some((result, changes)) = node.batch(2, seq, seq, batch.clone()) else {
+                    continue;
+                };
                 let before = model.changes().len();
-                model.apply(&What::Batch { session: 2, seq, floor: seq, time: 0, client: None, batch });
-                let decision = model.decision(result.revision).map(|decision| decision.outcome.clone());
-                prop_assert!(matches!(decision, Some(Decided::Batch(results)) if fits(&results, &result)));
+                let what =
+                    What::Batch { session: 2, seq, floor: seq, time: 0, client: None, batch };
+                model.apply(&what);
+                let decision = model.decision(result.revision).map(|it| it.outcome.clone());
+                let is_right =
+                    matches!(decision, Some(Decided::Batch(results)) if fits(&results, &result));
+                prop_assert!(is_right);
                 prop_assert_eq!(&model.changes()[before..], &changes[..]);
                 let view = node.view();
                 prop_assert_eq!(view.len(), model.keys_at(result.revision));

@@ -4,7 +4,10 @@
 /// optional range.
 macro_rules! kinds {
     ($(#[$about:meta])* enum $kinds:ident {
-        $($(#[$doc:meta])* $kind:ident = $name:literal { $($field:ident: $type:ty $([$range:expr])?),* $(,)? },)*
+        $(
+            $(#[$doc:meta])*
+            $kind:ident = $name:literal { $($field:ident: $type:ty $([$range:expr])?),* $(,)? },
+        )*
     }) => {
         $(#[$about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -28,7 +31,9 @@ macro_rules! kinds {
                 fn parameters(self) -> String {
                     match self {
                         $($kinds::$kind { $($field),* } => {
-                            <[String]>::concat(&[$(format!(" {} {}", stringify!($field), $field.text())),*])
+                            <[String]>::concat(&[
+                                $(format!(" {} {}", stringify!($field), $field.text())),*
+                            ])
                         })*
                     }
                 }
@@ -39,7 +44,8 @@ macro_rules! kinds {
                     let parse = match name {
                         $($name => |words: &[&str]| {
                             let [$(stringify!($field), $field),*] = words else {
-                                let form = <[&str]>::join(&[$(concat!(stringify!($field), " …")),*], " ");
+                                let form =
+                                    <[&str]>::join(&[$(concat!(stringify!($field), " …")),*], " ");
                                 return Err(format!("the parameters of `{}` are `{form}`", $name));
                             };
                             $kinds::$kind { $($field: Parameter::parse($field)?),* }.checked()

@@ -202,8 +202,8 @@ fn refusals_do_not_repeat_a_whole_chain_for_each_link() {
     assert!(world.cost.requests <= 5 * 200, "{:?}", world.cost);
 }
 
-/// Begins updates, and takes their tasks away when the first has sent its commit and the others have
-/// queued, or all have sent theirs.
+/// Begins updates, and takes their tasks away when the first has sent its commit and the others
+/// have queued, or all have sent theirs.
 fn stall(
     world: &mut World,
     handle: &Handle,
