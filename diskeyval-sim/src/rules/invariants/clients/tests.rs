@@ -1,9 +1,7 @@
 //! Shows that every rule about answers and events can be violated, with hand-made answers of two
 //! nodes.
 
-use diskeyval_core::{
-    Change, ClusterId, Command, Event, Incarnation, Outcome, Refusal, Update, Versioned,
-};
+use diskeyval_core::{Change, ClusterId, Command, Event, Incarnation, Outcome, Refusal, Versioned};
 use diskeyval_proto::inspect::What;
 
 use super::*;
