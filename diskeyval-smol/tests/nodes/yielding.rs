@@ -15,7 +15,7 @@ use crate::common::AGES;
 
 /// Asserts of each call that a loop of it yields, and that a loop goes on after that.
 macro_rules! assert_yield {
-    ($($call:expr;)*) => { $(
+    ($($call:expr;)*) => { $({
         let mut calls = pin!(async {
             for _ in 0..200 {
                 _ = $call.await;
@@ -23,7 +23,7 @@ macro_rules! assert_yield {
         });
         assert!(poll_once(&mut calls).await.is_none(), "{} never yields", stringify!($call));
         calls.await;
-    )* };
+    })* };
 }
 
 async fn check_calls_with_mistakes(store: &AnyStore) {
