@@ -231,6 +231,29 @@ const ENGINE_ORDER: &[&str] =
 /// The part that names `Engine`, and so all others.
 const WIRING: &str = "wiring";
 
+/// The folders of `raft/` with the additions to the dissertation. Each addition owns its state,
+/// takes facts and returns a decision, so a reader sees what it can touch.
+const RAFT_ADDITIONS: &[&str] = &["latency", "liveness", "repair"];
+
+/// The modules of `raft/` that an addition may name besides its own folder. They hold only data.
+const RAFT_FACTS: &[&str] = &["log", "message", "peers", "progress", "requester", "settings"];
+
+/// With these, an addition would reach into a node, or change the progress of a follower.
+const RAFT_INTERNALS: &[&str] = &[
+    "Raft",
+    "Role",
+    "Leader",
+    "Follower",
+    "Candidate",
+    "Common",
+    "impl Progress",
+    "mut Progress",
+    "super::super",
+];
+
+/// The largest number of files with an `impl Leader`. A new rule belongs into an addition.
+const MAX_LEADER_FILES: usize = 12;
+
 /// Everything may use these: the mutants, which have no code outside the tests of the simulator,
 /// and plain containers.
 pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants", "small"];
@@ -484,6 +507,60 @@ fn a_later_part_is_found_by_any_path() {
     assert_eq!(upward_names("state/quota.rs", "use super::super::{peers, own};"), [""]);
     assert_eq!(upward_names("new.rs", ""), ["new"]);
     assert!(upward_names("wiring/asking.rs", code).is_empty());
+}
+
+#[test]
+fn the_additions_to_raft_only_take_facts() {
+    let mut broken = Vec::new();
+    for folder in RAFT_ADDITIONS {
+        for (path, code) in sources(&[&format!("{ENGINE}raft/{folder}")]) {
+            let names = internals_of_raft(code).into_iter();
+            broken.extend(names.map(|name| format!("{path} names `{name}`: pass facts instead")));
+        }
+    }
+    report(&broken);
+}
+
+/// Returns what the code of an addition names of `raft/` without permission.
+fn internals_of_raft(code: &str) -> Vec<&str> {
+    // A list in braces has no name here, and so is not permitted.
+    let modules = code.split("crate::raft::").skip(1);
+    let modules = modules.filter_map(|rest| rest.split(|c| !is_word(c)).next());
+    let words = found(code, RAFT_INTERNALS).into_iter().map(|(_, word)| word);
+    modules.filter(|name| !RAFT_FACTS.contains(name)).chain(words).collect()
+}
+
+#[test]
+fn an_addition_that_reaches_into_raft_is_found() {
+    assert_eq!(internals_of_raft("impl Leader {}\nimpl Raft {}"), ["Leader", "Raft"]);
+    assert_eq!(internals_of_raft("fn hold(common: &mut Common) {}"), ["Common"]);
+    assert_eq!(internals_of_raft("fn hold(progress: &'f mut Progress) {}"), ["mut Progress"]);
+    assert_eq!(internals_of_raft("use crate::raft::common::*;"), ["common"]);
+    assert_eq!(internals_of_raft("use crate::raft::{log, leader};"), [""]);
+    assert_eq!(internals_of_raft("use super::super::leader;"), ["super::super"]);
+    let facts = "use crate::raft::message::LeaderMessage;\nfn hold(progress: &Progress) {}";
+    assert!(internals_of_raft(facts).is_empty());
+}
+
+#[test]
+fn few_files_implement_the_leader() {
+    let files = sources(&[&format!("{ENGINE}raft/")]);
+    let files: Vec<_> = files.into_iter().filter(|(_, code)| implements_leader(code)).collect();
+    let paths: Vec<_> = files.iter().map(|(path, _)| path).collect();
+    assert!((1..=MAX_LEADER_FILES).contains(&paths.len()), "`impl Leader` is in {paths:#?}");
+}
+
+fn implements_leader(code: &str) -> bool {
+    let mut heads = code.lines().filter(|line| line.trim_start().starts_with("impl"));
+    heads.any(|head| !found(head, &["Leader"]).is_empty())
+}
+
+#[test]
+fn each_form_of_an_impl_of_the_leader_counts() {
+    for code in ["impl Leader {", "    impl super::Leader {", "impl Tick for Leader {"] {
+        assert!(implements_leader(code), "{code}");
+    }
+    assert!(!implements_leader("impl LeaderMessage {\n    fn send(leader: &Leader) {}\n}"));
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(super) struct Candidate {
 impl Candidate {
     /// Starts a pre-vote. It changes no state, so nothing has to be durable first.
     pub(super) fn pre_campaign(common: &mut Common) -> (Candidate, Option<Transition>) {
-        common.enter_term(common.term, None);
+        common.enter_term(common.term(), None);
         let mut candidate = Candidate::for_pre_vote(common);
         let next = candidate.ask_for_pre_votes(common);
         // A single-node cluster would otherwise ask itself again at once if something keeps it from
@@ -37,7 +37,7 @@ impl Candidate {
     pub(super) fn for_pre_vote(common: &mut Common) -> Candidate {
         common.metrics.pre_votes_started += 1;
         Candidate {
-            term: common.term.next(),
+            term: common.term().next(),
             pre: true,
             handed_over: false,
             granted: SmallSet::new(),
@@ -48,7 +48,7 @@ impl Candidate {
     pub(super) fn ask_for_pre_votes(&mut self, common: &mut Common) -> Option<Transition> {
         debug_assert!(self.pre, "only a pre-vote counts the own vote before it is durable");
         self.ask_all(common);
-        self.count_vote(common, &common.id, common.incarnation, self.term, true)
+        self.count_vote(common, &common.id, common.incarnation(), self.term, true)
     }
 
     /// Starts an election: enters the next term and votes for itself. That vote counts once it is
@@ -60,7 +60,7 @@ impl Candidate {
         common.election.election_at =
             common.election.election_at.max(common.now + common.settings.heartbeat);
         let mut candidate =
-            Candidate { term: common.term, pre: false, handed_over, granted: SmallSet::new() };
+            Candidate { term: common.term(), pre: false, handed_over, granted: SmallSet::new() };
         candidate.ask_all(common);
         candidate
     }
@@ -115,7 +115,7 @@ impl Candidate {
     ) -> Option<Transition> {
         debug_assert_eq!(
             self.term,
-            if self.pre { common.term.next() } else { common.term },
+            if self.pre { common.term().next() } else { common.term() },
             "a change of term ends each election"
         );
         let is_current = term == self.term && pre == self.pre;

@@ -17,59 +17,62 @@ use crate::config::Settings;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::Raft;
-use crate::raft::change::ReconfigureError;
 use crate::raft::configurations::KnownMembers;
 use crate::raft::latency::shared_commit::Durables;
+use crate::raft::leader::change::ReconfigureError;
+use crate::raft::leader::transfer::{Preference, TransferError};
+use crate::raft::liveness::contact::Contact;
 use crate::raft::liveness::failover::Failover;
 use crate::raft::liveness::patience::Patience;
 use crate::raft::log::Log;
 use crate::raft::message::{DurableMessage, LeaderMessage, Outgoing};
-use crate::raft::read_index::Requester;
+use crate::raft::peers::LinkedPeers;
+use crate::raft::repair::room::Shortage;
 use crate::raft::repair::state_hash::Checkpoints;
+use crate::raft::requester::Requester;
 use crate::raft::settings::RaftSettings;
 use crate::raft::snapshot::{Base, SnapshotMessage};
-use crate::raft::transfer::{Preference, TransferError};
-use crate::small::{SmallMap, SmallSet};
-pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
-use crate::store::{Opening, Recalled, Storage};
-use crate::types::Instant;
+use crate::store::{Opening, Recalled, Record, Storage};
 use crate::types::{
-    Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, StorageKind, Term,
+    Entry, EntryId, Fault, Incarnation, Index, Instant, Metrics, NodeId, Payload, StorageKind, Term,
 };
 
-/// The state of a node that outlasts its changes of role.
+/// The state of a node that outlasts its changes of role. Only this file changes term, vote and
+/// commit index, and what is stored.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Common {
     /// The id of this node.
     pub(super) id: NodeId,
     /// The random id of this node's stored data. A node that loses its data gets a new one.
-    pub(super) incarnation: Incarnation,
+    incarnation: Incarnation,
     pub(super) settings: RaftSettings,
     /// The time of the current turn, set by [`Raft::wake`].
     pub(super) now: Instant,
     /// The source of election jitter and of cluster ids.
     pub(super) prng: Prng,
     /// The latest term that this node has entered. It never decreases.
-    pub(super) term: Term,
-    pub(super) vote: Vote,
+    term: Term,
+    vote: Vote,
     pub(super) log: Log,
-    pub(super) disk: LogStorage,
+    disk: LogStorage,
     /// The configurations in the log, and the addresses of the members.
     pub(super) known: KnownMembers,
     /// The highest index that is known to be committed. It never decreases.
-    pub(super) commit: Index,
-    /// What a follower of three commits by itself (`shared_commit.rs`).
-    pub(super) durables: Durables,
+    commit: Index,
+    /// What a follower of three commits by itself (`latency/shared_commit.rs`).
+    durables: Durables,
     /// The leader of the current term, if this node knows it. A leader has its own id here.
     pub(super) leader: Option<NodeId>,
     pub(super) election: ElectionState,
     /// The adaptive election timeout.
     pub(super) patience: Patience,
+    /// For how long this node has been out of contact with its cluster.
+    pub(super) contact: Contact,
     pub(super) peers: LinkedPeers,
     pub(super) outbox: Outbox,
-    /// The number of the last round of heartbeats, in any term (`read_index.rs`).
-    pub(super) last_round: u64,
+    /// The number of the last round of heartbeats, in any term (`leader/read_index.rs`).
+    last_round: u64,
     pub(super) answers: Answers,
     /// The leader priorities of the members.
     pub(super) preference: Preference,
@@ -82,7 +85,7 @@ pub(super) struct Common {
 
 /// The vote of this node in the current term.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Vote {
+struct Vote {
     /// The node that got the vote (`votedFor` in the paper).
     candidate: Option<NodeId>,
     /// The incarnation that got the vote. It is not stored: after a restart the vote still stands,
@@ -94,13 +97,13 @@ pub(super) struct Vote {
 
 /// The store of log and hard state, and the claims that wait for it.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct LogStorage {
+struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
     /// The last entry that was read from the disk at the start, or the end of an installed
     /// snapshot. Truncation lowers it. Until this index is applied, the state may be older than
     /// before the restart.
-    pub(super) last_restored: Index,
+    last_restored: Index,
     store: Storage,
     /// The claims whose writes are not durable yet.
     gate: Gate<Claim>,
@@ -113,9 +116,6 @@ pub(super) struct ElectionState {
     leader_incarnation: Option<Incarnation>,
     /// The last contact with a leader. A restart counts as one; see [`Raft::begin`].
     pub(super) leader_contact: Option<Instant>,
-    /// Since when the log has ended at this index, although the leader has committed more
-    /// (`contact.rs`).
-    pub(super) starved: Option<(Instant, Index)>,
     /// Whether this node may replace a crashed leader before the timer is due.
     pub(super) failover: Failover,
     /// The time at which an election starts.
@@ -126,23 +126,6 @@ pub(super) struct ElectionState {
     /// Set when the timer expires on a node that has links but may not start an election. Only the
     /// status reads it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
-}
-
-/// What this node knows about the peers to which it has a link (a connection).
-#[derive(Clone, Debug, Hash)]
-pub(super) struct LinkedPeers {
-    /// The incarnation at the other end of each link.
-    pub(super) links: SmallMap<NodeId, Incarnation>,
-    /// Linked members that have damaged files and do not take part.
-    pub(super) damaged: SmallSet<NodeId>,
-    /// Linked members whose disks are full.
-    pub(super) full: SmallSet<NodeId>,
-    /// Linked members whose programs watch for changes.
-    pub(super) watching: SmallSet<NodeId>,
-    /// Linked members that have declared that they use no lease reads.
-    pub(super) without_lease_reads: SmallSet<NodeId>,
-    /// The protocol version at the last link to each peer.
-    pub(super) versions: SmallMap<NodeId, u16>,
 }
 
 /// The results of requests to the leader. The engine takes them in each turn.
@@ -205,21 +188,14 @@ impl Common {
             election: ElectionState {
                 leader_incarnation: None,
                 leader_contact: None,
-                starved: None,
                 failover: Failover::default(),
                 election_at: Instant::ZERO,
                 steps_aside: false,
                 found_no_leader: false,
             },
             patience: Patience::new(settings),
-            peers: LinkedPeers {
-                links: SmallMap::new(),
-                damaged: SmallSet::new(),
-                full: SmallSet::new(),
-                watching: SmallSet::new(),
-                without_lease_reads: SmallSet::new(),
-                versions: SmallMap::new(),
-            },
+            contact: Contact::new(settings.heartbeat),
+            peers: LinkedPeers::new(),
             outbox: Outbox { pending_ack: None, outgoing: VecDeque::new(), snapshots: Vec::new() },
             last_round: 0,
             answers: Answers {
@@ -234,6 +210,26 @@ impl Common {
         };
         common.update_voter_status();
         common
+    }
+
+    #[inline(always)]
+    pub(super) fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+
+    #[inline(always)]
+    pub(super) fn term(&self) -> Term {
+        self.term
+    }
+
+    #[inline(always)]
+    pub(super) fn commit(&self) -> Index {
+        self.commit
+    }
+
+    #[inline(always)]
+    pub(super) fn last_round(&self) -> u64 {
+        self.last_round
     }
 
     /// Enters a term that is not lower than the current one, follows `leader` or nobody, and
@@ -461,6 +457,23 @@ impl Common {
         debug_assert!(self.commit <= self.log.last().index, "the commit index is within the log");
     }
 
+    /// Handles a `Stored` of the leader, and commits what both have stored.
+    pub(super) fn on_leader_stored(&mut self, index: Index) {
+        let stored_by_both = self.durables.on_leader_stored(index, &self.log);
+        self.raise_commit(stored_by_both);
+    }
+
+    /// Counts an acknowledgement of this node that has become durable, and commits what the leader
+    /// has stored, too.
+    #[inline]
+    pub(super) fn on_ack_durable(&mut self, term: Term, matched: Index) {
+        if let Some(stored_by_both) =
+            self.durables.on_ack_durable(term, matched, self.term, &self.log)
+        {
+            self.raise_commit(stored_by_both);
+        }
+    }
+
     /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after
     /// the genesis (the first entry, which names the cluster), or the genesis is known to be
     /// committed.
@@ -563,10 +576,30 @@ impl Common {
     }
 
     /// Returns `true` if an entry of this size would take space that is reserved for the protocol.
-    pub(super) fn needs_reserve(&self, size: usize) -> bool {
+    fn needs_reserve(&self, size: usize) -> bool {
         let needs_reserve = self.disk.store.needs_reserve(size);
         mutate!(needs_reserve, FullUnnoticed => false);
         needs_reserve
+    }
+
+    /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than
+    /// the leader's, because its last snapshot may be older, but at most twice as long.
+    pub(super) fn has_room(&self, size: usize) -> bool {
+        let is_full = self.log.stored_bytes() + size > self.settings.log_bytes.saturating_mul(2);
+        !is_full && !self.needs_reserve(size)
+    }
+
+    /// Returns the facts about full disks, or `None` if this node knows of none.
+    #[inline(always)]
+    pub(super) fn shortage(&self) -> Option<Shortage<'_>> {
+        let is_full = self.is_full();
+        (is_full || !self.peers.full.is_empty()).then(|| Shortage {
+            own_id: &self.id,
+            is_full,
+            has_uncommitted: self.log.last().index > self.commit,
+            configuration: self.configuration(),
+            peers: &self.peers,
+        })
     }
 
     /// Returns the size of the entries that wait for the disk.
@@ -677,6 +710,16 @@ impl Raft {
 
     pub(crate) fn store_mut(&mut self) -> &mut Storage {
         &mut self.common.disk.store
+    }
+
+    /// Returns the last log entry that an earlier run of this node has stored.
+    pub(crate) fn last_restored(&self) -> Index {
+        self.common.disk.last_restored
+    }
+
+    /// Changes the limit `logBytes`.
+    pub(crate) fn set_log_limit(&mut self, bytes: usize) {
+        self.common.settings.log_bytes = bytes;
     }
 
     /// Returns the receipt for the whole log.

@@ -82,7 +82,7 @@ impl Common {
     fn compute_own_role(&self) -> OwnRole {
         let configuration = self.configuration();
         OwnRole {
-            is_voter: configuration.is_admitted_voter(&self.id, self.incarnation),
+            is_voter: configuration.is_admitted_voter(&self.id, self.incarnation()),
             is_alone: configuration.is_majority(|id| *id == self.id),
         }
     }
@@ -117,7 +117,7 @@ impl Common {
     /// Returns the latest configuration that is known to be committed, and all later ones, since a
     /// leader may truncate any uncommitted configuration.
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
-        let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
+        let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit();
         let committed_position = self.known.memberships.iter().rposition(is_committed).unwrap_or(0);
         mutate!(committed_position, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
         let by_name =
@@ -148,7 +148,7 @@ impl Common {
     pub(super) fn electorate(&self) -> Configuration<'_> {
         let electorate = self.configuration();
         mutate!(electorate, MembersAtApply => {
-            let committed = self.commit.max(Index(1));
+            let committed = self.commit().max(Index(1));
             let applied = self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
             applied.map_or(electorate, |(entry, members)| Configuration::Seats(*entry, members))
         });

@@ -13,13 +13,13 @@ impl Raft {
     /// term.
     pub(crate) fn bootstrap(&mut self, voters: Vec<Seat>) {
         assert!(self.common.log.genesis().is_none(), "only a node without a log founds");
-        self.transition(Transition::Follow(self.common.term.next(), None));
+        self.transition(Transition::Follow(self.common.term().next(), None));
         let common = &mut self.common;
         debug_assert_eq!(common.log.last().index, Index(0), "the genesis is the first entry");
         let cluster = ClusterId(common.prng.next_u128());
         let genesis =
             Genesis { cluster, storage: common.storage(), members: Membership::of(voters) };
-        common.push(Entry::new(common.term, Payload::Genesis(genesis)));
+        common.push(Entry::new(common.term(), Payload::Genesis(genesis)));
         common.reset_election_timer();
     }
 
@@ -30,8 +30,9 @@ impl Raft {
         else {
             return None;
         };
-        let is_settled =
-            entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
+        let is_settled = entry.index <= self.common.commit()
+            && !members.is_joint()
+            && !leader.is_changing_members();
         let may_begin =
             leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
         (is_settled && may_begin && self.common.log.has_non_genesis_entry()).then_some(members)
@@ -51,11 +52,8 @@ impl Raft {
 
     /// Records a follower's report that it is writing a snapshot to its disk.
     pub(crate) fn record_snapshot_report(&mut self, from: &NodeId) {
-        if let Role::Leader(leader) = &mut self.role
-            && let Some(follower) = leader.followers.get_mut(from)
-        {
-            follower.progress.receiving_reports =
-                follower.progress.receiving_reports.wrapping_add(1);
+        if let Role::Leader(leader) = &mut self.role {
+            leader.on_snapshot_report(from);
         }
     }
 
@@ -65,7 +63,7 @@ impl Raft {
             && self.common.known.announced.get(id) != Some(address)
         {
             self.common.known.announced.insert(id.clone(), address.clone());
-            leader.seats_checked_for = None;
+            leader.on_address_changed();
         }
     }
 }

@@ -11,12 +11,12 @@ impl Common {
         let configuration = self.configuration();
         if let Configuration::Seats(_, members) = configuration
             && !self.is_voter()
-            && members.admits(&self.id, self.incarnation)
+            && members.admits(&self.id, self.incarnation())
             && is(Mutant::LearnerCampaigns)
         {
             return true;
         }
-        let is_voter = configuration.is_admitted_voter(&self.id, self.incarnation)
+        let is_voter = configuration.is_admitted_voter(&self.id, self.incarnation())
             || self.may_still_be_needed();
         is_voter && self.may_vote_by_name()
     }
@@ -29,9 +29,9 @@ impl Common {
         };
         let is_removed = members.seat(&self.id).is_none();
         is_removed
-            && entry.index > self.commit
+            && entry.index > self.commit()
             && Configuration::Seats(*previous_entry, previous)
-                .is_admitted_voter(&self.id, self.incarnation)
+                .is_admitted_voter(&self.id, self.incarnation())
     }
 
     /// Returns `true` if this node may vote. As long as the log is empty, members count by their

@@ -13,10 +13,10 @@ impl Raft {
     /// Enters a term that a member has reached. A leader of an earlier term may lack what that
     /// member knows as committed.
     pub(crate) fn raise_term(&mut self, term: Term) -> Result<(), CloseReason> {
-        if term.0 > self.common.term.0.saturating_add(MAX_TERM_LEAP) {
+        if term.0 > self.common.term().0.saturating_add(MAX_TERM_LEAP) {
             return Err(CloseReason::Malformed);
         }
-        let is_later = term > self.common.term;
+        let is_later = term > self.common.term();
         mutate!(is_later, ObserverKeepsItsTerm => false);
         if is_later {
             self.transition(Transition::Follow(term, None));
@@ -34,7 +34,7 @@ impl Raft {
     /// Commits the log up to an entry that is known to be committed, unless this node leads.
     /// Returns `true` if the log holds that entry.
     pub(crate) fn commit_if_held(&mut self, entry: EntryId) -> bool {
-        let is_held = entry.index <= self.common.commit || self.common.log.holds(entry);
+        let is_held = entry.index <= self.common.commit() || self.common.log.holds(entry);
         if is_held && !self.is_leader() {
             self.common.raise_commit(entry.index);
         }
@@ -50,7 +50,7 @@ impl Raft {
         if self.commit_if_held(EntryId { index, term: entry.term }) {
             return Ok(());
         }
-        let commit = self.common.commit;
+        let commit = self.common.commit();
         if index != commit.next()
             || commit == Index(0)
             || Some(entry.term) < self.common.log.term(commit)
@@ -59,7 +59,7 @@ impl Raft {
         }
         // An election was for another log.
         if !matches!(self.role, Role::Follower) || self.failover_turns.is_some() {
-            self.transition(Transition::Follow(self.common.term, None));
+            self.transition(Transition::Follow(self.common.term(), None));
         }
         if self.common.log.last().index > commit {
             self.common.truncate_after(commit);

@@ -34,9 +34,9 @@ pub(super) fn check_leader_message(
     entries: &[Entry],
 ) -> Result<Acceptance, CloseReason> {
     let term = message.term();
-    if term < common.term {
+    if term < common.term() {
         // The sender learns from this reply that its term is over.
-        let stale = DurableMessage::Confirmed { term: common.term, round: 0, compared: None };
+        let stale = DurableMessage::Confirmed { term: common.term(), round: 0, compared: None };
         common.send_durable_message(from, stale);
         return Ok(Acceptance::Ignore);
     }
@@ -54,11 +54,11 @@ pub(super) fn check_leader_message(
         // one.
         LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
-    let is_our_leader = term == common.term && common.leader.as_ref() == Some(from);
+    let is_our_leader = term == common.term() && common.leader.as_ref() == Some(from);
     if !is_our_leader && !common.accepts_from(from, incarnation, sender_configuration) {
         return Ok(Acceptance::Ignore);
     }
-    if term == common.term && common.leader.as_ref().is_some_and(|leader| leader != from) {
+    if term == common.term() && common.leader.as_ref().is_some_and(|leader| leader != from) {
         // Two leaders in one term: some node voted twice, and neither can be trusted.
         return Err(CloseReason::OutOfPlace);
     }
@@ -97,14 +97,14 @@ pub(super) fn receive_leader_message(
     message: LeaderMessage,
     entries: Vec<Entry>,
 ) -> Option<Transition> {
-    debug_assert_eq!(message.term(), common.term, "a follower is in the term of its leader");
+    debug_assert_eq!(message.term(), common.term(), "a follower is in the term of its leader");
     debug_assert_eq!(common.leader.as_ref(), Some(from), "only the leader is obeyed");
     common.record_leader_contact(from);
     common.reset_election_timer();
     match message {
         LeaderMessage::Append(append) => {
             append_entries(common, from, &append, entries);
-            common.note_leader_commit(append.commit);
+            common.contact.on_append(append.commit, common.log.last().index, common.now);
         }
         LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
         LeaderMessage::Stored { index, .. } => common.on_leader_stored(index),
@@ -166,11 +166,12 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
             EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
         let hint = common.log.last_possible_match(below);
         let conflict =
-            DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
+            DurableMessage::Conflict { term: common.term(), probed: append.prev.index, hint };
         common.send_durable_message(from, conflict);
         return;
     }
-    if common.log.last().index > index && common.commit <= index && is(Mutant::TruncatesOnOverlap) {
+    if common.log.last().index > index && common.commit() <= index && is(Mutant::TruncatesOnOverlap)
+    {
         common.truncate_after(index);
     }
     for entry in entries {
@@ -180,7 +181,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         mutate!(is_duplicate, KeepsWhatConflicts => existing_term.is_some());
         match existing_term {
             _ if is_duplicate => continue,
-            Some(_) if index <= common.commit => {
+            Some(_) if index <= common.commit() => {
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: index });
                 return;
             }
@@ -199,7 +200,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
             index,
             "an entry has the same index as in the leader's log"
         );
-        debug_assert!(index > common.commit, "no committed entry is replaced");
+        debug_assert!(index > common.commit(), "no committed entry is replaced");
         common.push(entry);
     }
     // Acknowledge only entries that this message has confirmed. Later ones may come from another
@@ -245,7 +246,7 @@ fn confirm_heartbeat(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) 
     }
     let compared = common.checkpoints.at(heartbeat.compare_at).map(|own| (own.at, own.hash));
     let confirmed =
-        DurableMessage::Confirmed { term: common.term, round: heartbeat.round, compared };
+        DurableMessage::Confirmed { term: common.term(), round: heartbeat.round, compared };
     common.send_durable_message(from, confirmed);
 }
 
@@ -271,17 +272,17 @@ pub(super) fn screen_vote_request(
     if !common.accepts_from(from, incarnation, request.configuration) {
         return Screening::Refused;
     }
-    let is_past = request.term < common.term;
+    let is_past = request.term < common.term();
     mutate!(is_past, VotesInPastTerm => false);
     let leads = matches!(role, Role::Leader(_));
-    let follows = common.had_recent_leader_contact() && !common.election.failover.is_released;
+    let follows = common.had_recent_leader_contact() && !common.election.failover.is_released();
     let has_living_leader = leads || follows;
     mutate!(has_living_leader, LeaderIsNotSticky => follows, FollowersAreNotSticky => leads);
     let is_loyal = has_living_leader && !request.handed_over;
     let is_unfit = is_past || (request.pre && !may_pre_vote(common, from, incarnation, request));
     if is_unfit || is_loyal {
         if !is_unfit && request.pre && is_eligible(common, request) {
-            common.election.failover.refused_at = Some(common.now);
+            common.election.failover.on_pre_vote_refused(common.now);
         }
         reply(common, from, request, false);
         return Screening::Refused;
@@ -304,7 +305,7 @@ pub(super) fn vote(
     incarnation: Incarnation,
     request: &VoteRequest,
 ) {
-    debug_assert!(request.term <= common.term, "a node enters a term before it votes in it");
+    debug_assert!(request.term <= common.term(), "a node enters a term before it votes in it");
     let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
     if granted {
         common.cast_vote(from, incarnation);
@@ -327,11 +328,11 @@ fn may_pre_vote(
     incarnation: Incarnation,
     request: &VoteRequest,
 ) -> bool {
-    request.term > common.term || common.may_vote_for(from, incarnation)
+    request.term > common.term() || common.may_vote_for(from, incarnation)
 }
 
 fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
-    let term = if granted { request.term } else { common.term };
+    let term = if granted { request.term } else { common.term() };
     common
         .send_durable_message(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
 }

@@ -34,7 +34,8 @@ pub(crate) enum LeaderMessage {
     Snapshot(SnapshotChunk),
     /// Reset permission for a damaged node: a majority without it holds all committed entries.
     Offer { term: Term },
-    /// My log is durable up to this index, and you and I are a majority (`shared_commit.rs`).
+    /// My log is durable up to this index, and you and I are a majority
+    /// (`latency/shared_commit.rs`).
     Stored { term: Term, index: Index },
 }
 
@@ -79,7 +80,7 @@ pub(crate) struct Heartbeat {
     pub(crate) configuration: EntryId,
     /// At most the last entry that the receiver is known to hold.
     pub(crate) commit: Index,
-    /// The number of the current round, or 0; see `read_index.rs`.
+    /// The number of the current round, or 0; see `leader/read_index.rs`.
     pub(crate) round: u64,
     /// The index at which the members compare their states, or 0.
     pub(crate) compare_at: Index,

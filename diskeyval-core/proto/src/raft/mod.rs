@@ -7,42 +7,39 @@
 //! The engine drives a node in *turns*: [`Raft::wake`] sets the time, [`Raft::receive`],
 //! [`Raft::propose`] and [`Raft::tick`] handle the inputs, [`Raft::settle`] commits and replicates,
 //! and [`Raft::next_outgoing`] and [`Raft::take_committed`] return the output.
+//!
+//! What goes beyond the dissertation is in `latency/`, `liveness/` and `repair/`. Each *addition*
+//! there owns its state, takes facts and returns a decision. The roles call them, and act on it.
 
 mod accepted_senders;
 mod candidate;
-mod change;
-mod check_quorum;
 mod common;
 mod configurations;
+mod delays;
 mod discovery;
+mod election_timer;
 mod eligibility;
 mod feed;
-mod first_entry;
 mod follower;
-mod heartbeat_rounds;
-#[cfg(any(test, feature = "inspect"))]
-mod inspect;
 mod latency;
 mod leader;
 mod lease;
-mod levels;
+mod links;
 mod liveness;
 mod log;
 mod message;
+mod peers;
 mod progress;
 mod quorum;
-mod read_index;
 mod repair;
-mod replication;
+mod requester;
 mod segments;
 mod settings;
 mod snapshot;
-mod snapshot_progress;
 mod status;
+mod step_down;
 #[cfg(test)]
 mod tests;
-mod tracked_followers;
-mod transfer;
 
 use bytes::Bytes;
 
@@ -51,29 +48,31 @@ use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::types::{
-    Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload,
-    RaftRole, Term, Timer,
+    CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RaftRole,
+    Term, Timer,
 };
 
 use candidate::Candidate;
 use common::{Claim, Common};
 use leader::Leader;
+use liveness::failover::FailoverTurns;
 
-pub(crate) use change::ReconfigureError;
 pub(crate) use feed::LogMismatch;
-pub(crate) use levels::LevelError;
-pub use liveness::step_down::STEPS_DOWN;
-pub(crate) use liveness::step_down::StepDown;
+pub(crate) use leader::change::ReconfigureError;
+pub(crate) use leader::levels::LevelError;
+pub(crate) use leader::read_index::READ_GATHERING;
+pub(crate) use leader::transfer::TransferError;
 #[cfg(test)]
 pub(crate) use message::HashVerdict;
 #[cfg(any(test, feature = "inspect"))]
 pub(crate) use message::{Append, Heartbeat, VoteRequest};
 pub(crate) use message::{DurableMessage, LeaderMessage, Outgoing, Received, SnapshotChunk};
 pub(crate) use progress::{Progress, Replication};
-pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use repair::reset_permission::is_reset_permission;
+pub(crate) use requester::Requester;
 pub(crate) use snapshot::{Base, ReceiverProgress, SnapshotMessage};
-pub(crate) use transfer::TransferError;
+pub use step_down::STEPS_DOWN;
+pub(crate) use step_down::StepDown;
 
 /// The consensus part of one node.
 #[derive(Clone, Debug, Hash)]
@@ -81,10 +80,7 @@ pub(crate) struct Raft {
     common: Common,
     role: Role,
     /// Set while this node, as a follower, tries to replace a leader whose link has broken.
-    failover_turns: Option<liveness::failover::FailoverTurns>,
-    /// When the next contact with the cluster is due: a heartbeat interval after the last one. Set
-    /// by `contact.rs`.
-    contact_due_at: Instant,
+    failover_turns: Option<FailoverTurns<Candidate>>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -124,7 +120,6 @@ impl Raft {
             common: Common::new(settings, incarnation, prng),
             role: Role::Follower,
             failover_turns: None,
-            contact_due_at: Instant::ZERO,
         }
     }
 
@@ -134,14 +129,14 @@ impl Raft {
         self.common.reset_election_timer();
         // A node stores the term of a leader before it answers it, and perhaps before it stores any
         // entry.
-        let may_have_promised = self.common.term > Term(0);
+        let may_have_promised = self.common.term() > Term(0);
         mutate!(may_have_promised, PromiseLostWithEmptyLog => self.common.log.last().index > Index(0));
         mutate!(may_have_promised, PromiseLostByRestart => false);
         if may_have_promised {
             // The node may have had contact with that leader just before the restart, and a lease
             // of the leader may rely on it.
             self.common.election.leader_contact = Some(now);
-            self.common.election.failover.promised_at = Some(now);
+            self.common.election.failover.on_restart(now);
         }
     }
 
@@ -169,46 +164,12 @@ impl Raft {
         self.follow_up(next);
     }
 
-    /// Starts a pre-vote, or postpones it while the disk lags.
-    fn on_election_timeout(&mut self) -> Option<Transition> {
-        let common = &mut self.common;
-        if !common.is_hard_state_durable() || common.is_disk_stalled() {
-            // If the term increased again, no vote might ever become durable before its term is
-            // over.
-            common.election.election_at = common.now + common.settings.heartbeat;
-            self.failover_turns = None;
-            return None;
-        }
-        if is(Mutant::NoPreVote) {
-            return Some(Transition::Campaign(false));
-        }
-        if common.leader.as_ref().is_some_and(|leader| common.peers.links.contains_key(leader)) {
-            common.record_lost_term();
-        }
-        Some(Transition::PreCampaign)
-    }
-
-    /// Returns `true` if the election timer is not due, but would be without its fixed jitter.
-    #[cfg(any(test, feature = "inspect"))]
-    pub(crate) fn may_time_out(&self, now: Instant) -> bool {
-        let Common { prng, settings, election, .. } = &self.common;
-        let Some(jitter) = prng.fixed_jitter(settings.election_timeout) else { return false };
-        let is_early = (election.election_at - jitter..election.election_at).contains(&now);
-        is_early && !self.is_leader() && !self.common.is_alone()
-    }
-
-    /// Makes the election timer due.
-    #[cfg(any(test, feature = "inspect"))]
-    pub(crate) fn time_out(&mut self, now: Instant) {
-        self.common.election.election_at = now;
-    }
-
     /// Returns when the next timer is due.
     pub(crate) fn deadline(&self) -> Deadline {
         let role_deadline = match &self.role {
             Role::Follower | Role::Candidate(_) => {
                 Deadline { at: self.common.election.election_at, why: Timer::Election }
-                    .or(self.failover_turns.as_ref().map(|turns| turns.next_at), Timer::Election)
+                    .or(self.failover_turns.as_ref().map(FailoverTurns::next_at), Timer::Election)
                     .or(self.next_turn_due_at(), Timer::Heartbeat)
             }
             Role::Leader(leader) => leader.deadline(&self.common),
@@ -217,66 +178,11 @@ impl Raft {
         role_deadline.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 
-    /// Stores the leader priority of a peer whose link is about to come up.
-    pub(crate) fn set_peer_priority(&mut self, peer: &NodeId, priority: u8) {
-        self.common.preference.priorities.insert(peer.clone(), priority);
-    }
-
-    /// Stores the address that a peer reports. Its link is about to come up.
-    pub(crate) fn set_peer_address(&mut self, peer: &NodeId, address: Option<Address>) {
-        match address {
-            Some(address) => self.common.known.announced.insert(peer.clone(), address),
-            None => self.common.known.announced.remove(peer),
-        };
-    }
-
-    /// Drops what this node knows about former members. Call this when a membership is applied.
-    pub(crate) fn forget_former_members(&mut self) {
-        self.common.forget_former_members();
-        if let Role::Leader(leader) = &mut self.role {
-            leader
-                .old_incarnation_contact
-                .retain(|id, _| self.common.peers.versions.contains_key(id));
-        }
-    }
-
-    /// Handles a new link to a member.
-    pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
-        self.common.set_peer_incarnation(peer, incarnation);
-        self.common.peers.without_lease_reads.remove(peer);
-        // The first report of a snapshot transfer comes seconds after the link to its receiver.
-        if self.configuration().has_learners()
-            && !self.configuration().is_admitted_voter(peer, incarnation)
-        {
-            self.expect_snapshot_transfer();
-        }
-        match &mut self.role {
-            Role::Follower => {}
-            Role::Candidate(candidate) => candidate.ask(&mut self.common, peer),
-            Role::Leader(leader) => leader.link_up(&self.common, peer, incarnation),
-        }
-    }
-
-    /// Handles the end of the link to a member, and drops its open requests.
-    pub(crate) fn link_down(&mut self, peer: &NodeId) {
-        self.common.peers.links.remove(peer);
-        self.common.peers.damaged.remove(peer);
-        self.common.peers.full.remove(peer);
-        self.common.peers.watching.remove(peer);
-        self.common.peers.without_lease_reads.remove(peer);
-        if let Role::Leader(leader) = &mut self.role {
-            leader.link_down(&mut self.common, peer);
-        }
-        self.common.answers.reads.retain(|(requester, _)| !requester.is_peer(peer));
-        self.common.answers.failed_transfers.retain(|(requester, _)| !requester.is_peer(peer));
-        self.common.answers.changes.retain(|(requester, _)| !requester.is_peer(peer));
-    }
-
     /// Handles a message. An error means that the sender violated the protocol, and its link has to
     /// be closed.
     pub(crate) fn receive(&mut self, from: &NodeId, message: Received) -> Result<(), CloseReason> {
         let Some(&incarnation) = self.common.peers.links.get(from) else { return Ok(()) };
-        if message.term().0 > self.common.term.0.saturating_add(MAX_TERM_LEAP) {
+        if message.term().0 > self.common.term().0.saturating_add(MAX_TERM_LEAP) {
             return Err(CloseReason::Malformed);
         }
         let next = match message {
@@ -305,10 +211,10 @@ impl Raft {
                     follower::Screening::Refused => {}
                     follower::Screening::PreVoteGranted => self.give_way(from, &request),
                     follower::Screening::NeedsVote => {
-                        let is_later = request.term > self.common.term;
+                        let is_later = request.term > self.common.term();
                         if is_later
                             && !request.handed_over
-                            && !self.common.election.failover.is_released
+                            && !self.common.election.failover.is_released()
                         {
                             self.common.record_lost_term();
                         }
@@ -336,7 +242,7 @@ impl Raft {
         message: DurableMessage,
     ) -> Result<Option<Transition>, CloseReason> {
         let term = message.term();
-        if term > self.common.term
+        if term > self.common.term()
             && !matches!(message, DurableMessage::VoteReply { granted: true, .. })
         {
             // Only the term of a current or possible member may raise our term.
@@ -352,7 +258,7 @@ impl Raft {
             (Role::Follower, DurableMessage::VoteReply { term, pre: true, granted: true }) => {
                 Ok(self.count_pre_vote(from, incarnation, term))
             }
-            (Role::Leader(leader), message) if term == self.common.term => {
+            (Role::Leader(leader), message) if term == self.common.term() => {
                 leader.receive_reply(&mut self.common, from, incarnation, &message)?;
                 Ok(None)
             }
@@ -462,7 +368,7 @@ impl Raft {
     /// them, advances the commit index, and replicates. Returns `true` if anything changed.
     pub(crate) fn settle(&mut self) -> bool {
         self.common.send_ack_when_durable();
-        let commit_before = self.common.commit;
+        let commit_before = self.common.commit();
         let last_before = self.common.log.last();
         if let Role::Leader(leader) = &mut self.role {
             leader.await_own_entries(&mut self.common);
@@ -489,13 +395,13 @@ impl Raft {
                     candidate.count_vote(
                         common,
                         &common.id,
-                        common.incarnation,
+                        common.incarnation(),
                         term,
                         candidate.is_pre(),
                     )
                 }
                 (Claim::OwnEntries(term, last), Role::Leader(leader))
-                    if term == self.common.term =>
+                    if term == self.common.term() =>
                 {
                     leader.on_own_entries_durable(last);
                     None
@@ -508,18 +414,20 @@ impl Raft {
             leader.settle(&mut self.common);
         }
         self.leave_if_removed();
-        debug_assert!(self.common.commit >= commit_before, "the commit index never decreases");
+        debug_assert!(self.common.commit() >= commit_before, "the commit index never decreases");
         debug_assert!(
-            self.common.commit <= self.common.log.last().index,
+            self.common.commit() <= self.common.log.last().index,
             "the commit index is within the log"
         );
-        has_released || self.common.commit != commit_before || self.common.log.last() != last_before
+        has_released
+            || self.common.commit() != commit_before
+            || self.common.log.last() != last_before
     }
 
     /// Returns role, term and last entry. While none of them changes, a turn only replicates,
     /// commits and acknowledges.
     pub(crate) fn position(&self) -> (RaftRole, Term, EntryId) {
-        (self.role(), self.common.term, self.common.log.last())
+        (self.role(), self.common.term(), self.common.log.last())
     }
 
     /// Returns `false` if a leader does more than replicate its log: a membership change, a
@@ -552,7 +460,7 @@ impl Raft {
             }
             Transition::PreCampaign | Transition::Campaign(_) if !common.may_campaign() => {
                 common.election.found_no_leader = !common.peers.links.is_empty();
-                common.enter_term(common.term, None);
+                common.enter_term(common.term(), None);
                 common.election.election_at =
                     common.election.election_at.max(common.now + common.settings.heartbeat);
                 (Role::Follower, None)
@@ -562,7 +470,8 @@ impl Raft {
                 (Role::Candidate(candidate), next)
             }
             Transition::Campaign(handed_over) => {
-                common.end_silence_of_quorum();
+                let growth = common.patience.end_silence_of_quorum(common.now);
+                common.prolong_election_timer(growth);
                 (Role::Candidate(Candidate::campaign(common, handed_over)), None)
             }
             Transition::Lead => {
@@ -594,21 +503,21 @@ impl Raft {
     /// Returns the next committed entry that is not applied yet, unless it lies after `limit`.
     pub(crate) fn take_committed(&mut self, limit: Index) -> Option<(Index, Payload)> {
         if self.is_leader()
-            && self.common.log.last().index > self.common.commit
+            && self.common.log.last().index > self.common.commit()
             && is(Mutant::AppliesBeforeCommit)
         {
             return self.common.log.take_next(self.common.log.last().index);
         }
         debug_assert!(
-            self.common.log.taken() <= self.common.commit,
+            self.common.log.taken() <= self.common.commit(),
             "only committed entries are applied"
         );
-        self.common.log.take_next(self.common.commit.min(limit))
+        self.common.log.take_next(self.common.commit().min(limit))
     }
 
     /// Returns the committed entries after the one that was taken last.
     pub(crate) fn next_committed(&self) -> impl Iterator<Item = &Payload> {
-        self.common.log.next_up_to(self.common.commit)
+        self.common.log.next_up_to(self.common.commit())
     }
 
     /// Returns the next message to send.
@@ -639,7 +548,7 @@ impl Raft {
     pub(crate) fn drop_bootstrap(&mut self) {
         if !self.common.is_bootstrapped() && self.common.log.genesis().is_some() {
             self.common.truncate_after(Index(0));
-            self.transition(Transition::Follow(self.common.term, None));
+            self.transition(Transition::Follow(self.common.term(), None));
         }
     }
 
@@ -656,7 +565,7 @@ impl Raft {
     /// a previous leader.
     pub(crate) fn continue_alone(&mut self) {
         self.common.election.leader_contact = None;
-        self.transition(Transition::Follow(self.common.term, None));
+        self.transition(Transition::Follow(self.common.term(), None));
     }
 
     /// Returns `true` if the node has had links for an election timeout without contact to a

@@ -3,8 +3,7 @@
 use alloc::collections::VecDeque;
 
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::latency::quickness::Quickness;
-use crate::raft::liveness::lag::Lag;
+use crate::raft::settings::RaftSettings;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
 /// The replication state of a follower.
@@ -15,29 +14,12 @@ pub(crate) struct Progress {
     /// The follower's log equals ours up to this index. It never decreases within a term.
     pub(crate) matched: Index,
     pub(crate) replication: Replication,
-    /// Whether the follower keeps up with the log.
-    pub(super) lag: Lag,
-    /// Whether its disk is quick, compared with the link.
-    pub(super) quickness: Quickness,
-    /// The highest commit index that was sent, or that the follower has reached by itself.
-    pub(crate) sent_commit: Index,
-    /// The highest vouched index that was sent (`shared_commit.rs`).
-    pub(super) sent_stored: Index,
-    /// The follower waits until this entry is committed.
-    pub(crate) awaited: Index,
-    /// The last commit did not need this follower (`pacing.rs`).
-    pub(super) is_spare: bool,
-    /// Until when pacing holds entries back. After that time, nothing is held before all entries
-    /// were sent.
-    pub(super) held_until: Option<Instant>,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
-    /// The last contact was a forwarded write, and no answer (`narrow_links.rs`).
-    pub(super) last_contact_was_forwarded_write: bool,
     /// The highest round that was sent on this link.
-    pub(crate) sent_round: u64,
+    sent_round: u64,
     /// The highest round that the follower has confirmed on this link.
-    pub(crate) confirmed_round: u64,
+    confirmed_round: u64,
     /// The last reported progress of a snapshot transfer.
     pub(crate) received: Option<(EntryId, u64)>,
     /// How often the follower has reported that it receives a long message, or writes a snapshot.
@@ -86,15 +68,7 @@ impl Progress {
             incarnation,
             matched,
             replication: Replication::Probe { next, asked: None },
-            lag: Lag::default(),
-            quickness: Quickness::default(),
-            sent_commit: Index(0),
-            sent_stored: Index(0),
-            awaited: Index(0),
-            is_spare: false,
-            held_until: None,
             last_contact: None,
-            last_contact_was_forwarded_write: false,
             sent_round: 0,
             confirmed_round: 0,
             received: None,
@@ -151,12 +125,40 @@ impl Progress {
         Sent { at: now, round: self.sent_round }
     }
 
+    /// Records that a heartbeat with this round is sent.
+    pub(super) fn on_round_sent(&mut self, round: u64) {
+        self.sent_round = self.sent_round.max(round);
+    }
+
+    /// Records that the follower has confirmed a round. Ignores a round that was never sent on this
+    /// link.
+    #[inline]
+    pub(super) fn on_round_confirmed(&mut self, round: u64) {
+        if round <= self.sent_round {
+            self.confirmed_round = self.confirmed_round.max(round);
+        }
+        debug_assert!(
+            self.confirmed_round <= self.sent_round,
+            "only rounds that were sent are confirmed"
+        );
+    }
+
+    /// Returns the highest round that the follower has confirmed on this link.
+    #[inline]
+    pub(super) fn confirmed_round(&self) -> u64 {
+        self.confirmed_round
+    }
+
+    /// Counts a report that the follower receives a long message, or writes a snapshot.
+    pub(super) fn count_receiving_report(&mut self) {
+        self.receiving_reports = self.receiving_reports.wrapping_add(1);
+    }
+
     /// Handles an acknowledgement up to `matched`. `base` is the last compacted entry. Returns
     /// `true` if the follower has made progress.
     pub(crate) fn on_appended(&mut self, matched: Index, base: Index, now: Instant) -> bool {
         let has_advanced = matched > self.matched;
         self.matched = self.matched.max(matched);
-        self.quickness.on_appended(self.matched, now);
         match &mut self.replication {
             // The follower may have received the entries from a previous leader as well.
             Replication::Snapshot { .. } if self.matched >= base => {
@@ -216,7 +218,7 @@ impl Progress {
     }
 
     /// Returns the last entry that was sent, if an overdue append is known to have arrived
-    /// (`overdue_appends.rs`).
+    /// (`liveness/overdue_appends.rs`).
     pub(super) fn last_sent_if_overdue(&self, overdue_cutoff: Instant) -> Option<Index> {
         if self.confirmed_round <= self.round_before_overdue_append(overdue_cutoff)? {
             return None;
@@ -279,12 +281,18 @@ impl Progress {
             let below = Index(probed.0.saturating_sub(1));
             let next = next_probe.min(below).max(self.matched).next();
             self.replication = Replication::Probe { next, asked: None };
-            // The follower has ignored the commit index of the rejected append.
-            self.sent_commit = self.matched.min(self.sent_commit);
             debug_assert!(self.is_next_after_matched(), "no probe goes below the match index");
         }
         is_current
     }
+}
+
+/// Returns `true` if a follower with this many unacknowledged bytes may get another append.
+#[inline]
+pub(super) fn is_window_open(settings: &RaftSettings, in_flight_bytes: usize) -> bool {
+    let is_open = in_flight_bytes < settings.append_window;
+    mutate!(is_open, AppendWindowIgnored => true);
+    is_open
 }
 
 #[cfg(test)]

@@ -136,7 +136,7 @@ impl Raft {
         let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
         let configuration = common.configuration().entry();
         common.metrics.snapshot_pieces_sent += 1;
-        let chunk = SnapshotChunk { term: common.term, log, configuration, ..chunk };
+        let chunk = SnapshotChunk { term: common.term(), log, configuration, ..chunk };
         common.send_leader_message(to, LeaderMessage::Snapshot(chunk));
     }
 
@@ -159,7 +159,7 @@ impl Raft {
         last: EntryId,
         offset: u64,
     ) {
-        let term = self.common.term;
+        let term = self.common.term();
         self.common
             .send_durable_message(to, DurableMessage::Received { term, transfer_id, last, offset });
     }
@@ -169,7 +169,7 @@ impl Raft {
     /// installed.
     pub(crate) fn skip_snapshot_if_held(&mut self, last: EntryId) -> bool {
         let common = &mut self.common;
-        let has_all = last.index <= common.commit || common.log.holds(last);
+        let has_all = last.index <= common.commit() || common.log.holds(last);
         mutate!(has_all, OlderSnapshotTaken => false);
         if !has_all {
             return false;
@@ -177,7 +177,7 @@ impl Raft {
         common.set_pending_ack(last.index);
         common.raise_commit(last.index);
         debug_assert!(
-            common.commit >= last.index,
+            common.commit() >= last.index,
             "a skipped snapshot holds only committed entries"
         );
         true
@@ -192,7 +192,7 @@ impl Raft {
         let is_candidate = matches!(self.role, Role::Candidate(_));
         mutate!(is_candidate, CandidateOutlivesSnapshot => false);
         if is_candidate {
-            self.transition(Transition::Follow(self.common.term, None));
+            self.transition(Transition::Follow(self.common.term(), None));
         }
         if let Some(checkpoint) = checkpoint {
             self.common.checkpoints.record(checkpoint);
@@ -200,18 +200,14 @@ impl Raft {
         if is(Mutant::TurnsOutliveSnapshot) {
             return;
         }
-        // A released follower (`failover.rs`) has requested its pre-votes for another log, too.
+        // A released follower (`liveness/failover.rs`) has requested its pre-votes for another log,
+        // too.
         self.failover_turns = None;
     }
 
     /// Stores an error that makes this node halt.
     pub(crate) fn fail(&mut self, fault: Fault) {
         self.common.fault.get_or_insert(fault);
-    }
-
-    /// Returns the last log entry that an earlier run of this node has stored.
-    pub(crate) fn last_restored(&self) -> Index {
-        self.common.disk.last_restored
     }
 }
 

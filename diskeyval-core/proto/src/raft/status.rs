@@ -8,7 +8,7 @@ use crate::types::{Configuration, Incarnation, Index, Instant, Metrics, NodeId, 
 
 impl Raft {
     pub(crate) fn term(&self) -> Term {
-        self.common.term
+        self.common.term()
     }
 
     pub(crate) fn leader(&self) -> Option<&NodeId> {
@@ -29,7 +29,7 @@ impl Raft {
     }
 
     pub(crate) fn commit(&self) -> Index {
-        self.common.commit
+        self.common.commit()
     }
 
     pub(crate) fn log(&self) -> &Log {
@@ -66,7 +66,7 @@ impl Raft {
             members.members().filter(|seat| seat.id != self.common.id && seat.bound.is_some());
         let held = others
             .map(|seat| leader.progress(&seat.id).map_or(Index(0), |progress| progress.matched));
-        Some(held.fold(self.common.commit.min(leader.own_matched), Index::min))
+        Some(held.fold(self.common.commit().min(leader.own_matched()), Index::min))
     }
 
     /// Returns the members that have not caught up, if this node leads. Each has the number of
@@ -80,12 +80,17 @@ impl Raft {
             let matched =
                 follower.filter(|follower| follower.linked || follower.progress.matched > Index(0));
             let lag = matched
-                .map(|follower| self.common.commit.0.saturating_sub(follower.progress.matched.0));
+                .map(|follower| self.common.commit().0.saturating_sub(follower.progress.matched.0));
             let keeps_up =
                 follower.is_some_and(|follower| follower.linked && leader.keeps_up(follower));
             (!keeps_up && lag != Some(0)).then(|| (seat.id.clone(), lag))
         });
         Some(lags.collect())
+    }
+
+    /// Returns `true` if this node answers reads by a lease while it leads.
+    pub(crate) fn uses_lease_reads(&self) -> bool {
+        self.common.settings.lease.is_some()
     }
 
     /// Returns until when this node can answer reads by its lease, from the state at its commit

@@ -417,7 +417,7 @@ fn the_number_of_waiting_read_requests_is_limited() {
     let refused = (0..1 << 20)
         .find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
     // `MAX_REQUESTERS` reads are answered in one turn, and the same number waits for a round.
-    assert_eq!(refused, Some(2 * read_index::MAX_REQUESTERS as u64));
+    assert_eq!(refused, Some(2 * leader::read_index::MAX_REQUESTERS as u64));
 }
 
 /// The next process of a node counts its requests from one again, and would take an older read
@@ -428,7 +428,7 @@ fn requests_of_a_closed_link_are_not_answered_on_the_next() {
     for is_confirmed in [false, true] {
         assert_eq!(raft.ask_read(Requester::Peer(id("c"), 1), false), Ok(()));
         settle(&mut raft);
-        let round = raft.common.last_round;
+        let round = raft.common.last_round();
         let confirm = |raft: &mut Raft| {
             deliver(raft, "b", DurableMessage::Confirmed { term: Term(1), round, compared: None });
             settle(raft);
@@ -460,7 +460,7 @@ fn a_round_must_be_confirmed_on_the_link_that_it_was_sent_on() {
     assert_eq!(raft.take_reads().count(), 0);
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 0);
-    let round = raft.common.last_round;
+    let round = raft.common.last_round();
     deliver(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round, compared: None });
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 1);

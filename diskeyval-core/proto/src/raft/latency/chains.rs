@@ -8,7 +8,6 @@
 use alloc::collections::VecDeque;
 
 use crate::mutants::{Mutant, is};
-use crate::raft::{Raft, Role};
 use crate::types::{ChainLink, Index, Operations, Placeholder, SessionId};
 
 /// The number of chains that a leader remembers. The links of a chain arrive within a round trip.
@@ -28,6 +27,27 @@ struct LastLink {
 }
 
 impl Chains {
+    /// Fills in the placeholder of the batch that is appended at `index`.
+    pub(in crate::raft) fn fill_in(
+        &mut self,
+        placeholder: Placeholder,
+        session: SessionId,
+        operations: &mut Operations,
+        index: Index,
+    ) {
+        match placeholder {
+            Placeholder::OwnLease => operations.fill_in_lease(index),
+            Placeholder::Predecessor(link) => {
+                // Both kinds of sessions are named by the entries that have opened them.
+                let of_client = operations.client.as_ref().and_then(|client| client.number);
+                let writer = of_client.map_or(session, |number| number.session.0);
+                if let Some(predecessor) = self.extend(LastLink { writer, link, index }) {
+                    operations.fill_in_predecessor(predecessor);
+                }
+            }
+        }
+    }
+
     /// Records the index of a link, and returns the index of its predecessor.
     fn extend(&mut self, next: LastLink) -> Option<Index> {
         let ChainLink { chain, position } = next.link;
@@ -54,31 +74,6 @@ impl Chains {
         let predecessor = last.index;
         *last = next;
         Some(predecessor)
-    }
-}
-
-impl Raft {
-    /// Fills in the placeholder of the batch that this leader appends next.
-    #[cold]
-    pub(crate) fn fill_in(
-        &mut self,
-        placeholder: Placeholder,
-        session: SessionId,
-        operations: &mut Operations,
-    ) {
-        let Role::Leader(leader) = &mut self.role else { return };
-        let index = self.common.log.last().index.next();
-        match placeholder {
-            Placeholder::OwnLease => operations.fill_in_lease(index),
-            Placeholder::Predecessor(link) => {
-                // Both kinds of sessions are named by the entries that have opened them.
-                let of_client = operations.client.as_ref().and_then(|client| client.number);
-                let writer = of_client.map_or(session, |number| number.session.0);
-                if let Some(predecessor) = leader.chains.extend(LastLink { writer, link, index }) {
-                    operations.fill_in_predecessor(predecessor);
-                }
-            }
-        }
     }
 }
 

@@ -20,137 +20,144 @@
 
 use core::time::Duration;
 
+use super::waiting_followers::CommitView;
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::latency::waiting_followers::is_waiting_for_commit;
-use crate::raft::leader::Leader;
-use crate::raft::message::{AppendHeader, LeaderMessage};
+use crate::raft::log::Log;
+use crate::raft::peers::LinkedPeers;
 use crate::raft::progress::{Progress, Replication};
-use crate::types::{EntryId, Index, NodeId};
+use crate::types::{EntryId, Index, Instant, NodeId};
 
 /// The longest time for which a commit message is postponed.
 const COMMIT_DELAY: Duration = Duration::from_millis(1);
 
-/// Whether a follower needs the timer of the postponed messages.
-#[derive(PartialEq, Eq)]
-enum Notification {
-    /// Everything that can be sent now is sent.
-    Done,
+/// The timer of the postponed messages.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::raft) struct CommitMessages {
+    due_at: Option<Instant>,
+}
+
+/// The decisions of one turn, for all followers.
+pub(in crate::raft) struct Pass {
+    is_delay_over: bool,
     /// A message has to be sent when the delay is over.
-    Postponed,
+    is_postponed: bool,
 }
 
-impl Leader {
-    /// Sends the commit index to each follower that does not know it yet, or postpones that.
-    pub(in crate::raft) fn send_commit_messages(
-        &mut self,
-        common: &mut Common,
-        header: &AppendHeader,
-    ) {
-        let is_delay_over = self.commit_messages_due_at.is_some_and(|at| common.now >= at);
-        let mut is_postponed = false;
-        for (peer, follower) in &mut self.followers {
-            let progress = &mut follower.progress;
-            progress.note_shared_commit(common.commit);
-            if !follower.linked || progress.sent_commit >= common.commit {
-                continue;
-            }
-            let notification = if is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
-            {
-                progress.keep_waiting_for(common.commit);
-                notify_waiting_follower(common, peer, progress, header, is_delay_over)
-            } else {
-                notify_other_follower(common, peer, progress, is_delay_over)
-            };
-            is_postponed |= notification == Notification::Postponed;
-        }
+/// A linked follower that does not know the commit index yet.
+pub(in crate::raft) struct Recipient<'f> {
+    pub(in crate::raft) id: &'f NodeId,
+    pub(in crate::raft) progress: &'f Progress,
+    /// The leader's commit index.
+    pub(in crate::raft) commit: Index,
+    pub(in crate::raft) log: &'f Log,
+    pub(in crate::raft) peers: &'f LinkedPeers,
+}
+
+/// What to send to a follower.
+pub(in crate::raft) enum Notice {
+    /// A commit message with this index.
+    Commit(Index),
+    /// An empty append after this entry.
+    EmptyAppend(EntryId),
+}
+
+impl CommitMessages {
+    /// Returns when the postponed messages are sent.
+    pub(in crate::raft) fn due_at(&self) -> Option<Instant> {
+        self.due_at
+    }
+
+    /// Begins the decisions of a turn.
+    #[inline(always)]
+    pub(in crate::raft) fn begin(&self, now: Instant) -> Pass {
+        Pass { is_delay_over: self.due_at.is_some_and(|at| now >= at), is_postponed: false }
+    }
+
+    /// Ends the decisions of a turn, and sets the timer if any message was postponed.
+    #[inline(always)]
+    pub(in crate::raft) fn end(&mut self, Pass { is_postponed, .. }: Pass, now: Instant) {
         // A delay that has begun is not extended.
-        let due_at = self.commit_messages_due_at.unwrap_or(common.now + COMMIT_DELAY);
+        let due_at = self.due_at.unwrap_or(now + COMMIT_DELAY);
         mutate!(is_postponed, PostponedCommitForgotten => false);
-        self.commit_messages_due_at = is_postponed.then_some(due_at);
+        self.due_at = is_postponed.then_some(due_at);
     }
 }
 
-/// Sends a commit message at once, and an empty append after the delay.
-#[inline(always)]
-fn notify_waiting_follower(
-    common: &mut Common,
-    peer: &NodeId,
-    progress: &mut Progress,
-    header: &AppendHeader,
-    is_delay_over: bool,
-) -> Notification {
-    let prev = progress.prev_for_empty_append(common, peer);
-    mutate!(prev, SlowFollowerWaits => None);
-    if is_delay_over && let Some(prev) = prev {
-        // This append covers the acknowledged entries, too.
-        progress.sent_commit = prev.index;
-        common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
-        return Notification::Done;
+impl Pass {
+    /// Decides for a waiting follower: a commit message at once, an empty append after the delay.
+    #[inline(always)]
+    pub(in crate::raft) fn notify_waiting(
+        &mut self,
+        to: &Recipient<'_>,
+        view: &mut CommitView,
+    ) -> Option<Notice> {
+        // A read makes a follower wait for one turn only, but its message may be postponed.
+        view.wait_for(to.commit);
+        let prev = to.prev_for_empty_append(view);
+        mutate!(prev, SlowFollowerWaits => None);
+        if self.is_delay_over
+            && let Some(prev) = prev
+        {
+            // This append covers the acknowledged entries, too.
+            view.on_sent(prev.index);
+            return Some(Notice::EmptyAppend(prev));
+        }
+        self.is_postponed |= prev.is_some();
+        let commit = to.index_for_commit_message(view)?;
+        view.on_sent(commit);
+        Some(Notice::Commit(commit))
     }
-    if let Some(commit) = progress.index_for_commit_message(common) {
-        send_commit_message(common, peer, progress, commit);
+
+    /// Decides for another follower: a commit message after the delay. `is_held` says that pacing
+    /// holds entries back for it.
+    #[inline(always)]
+    pub(in crate::raft) fn notify_other(
+        &mut self,
+        to: &Recipient<'_>,
+        view: &mut CommitView,
+        is_held: bool,
+    ) -> Option<Notice> {
+        let commit = to.index_for_commit_message(view)?;
+        if is_held {
+            // The held entries follow soon (`pacing.rs`), and will carry the commit index.
+            return None;
+        }
+        if !self.is_delay_over {
+            self.is_postponed = true;
+            return None;
+        }
+        view.on_sent(commit);
+        Some(Notice::Commit(commit))
     }
-    if prev.is_some() { Notification::Postponed } else { Notification::Done }
 }
 
-/// Sends a commit message after the delay.
-#[inline(always)]
-fn notify_other_follower(
-    common: &mut Common,
-    peer: &NodeId,
-    progress: &mut Progress,
-    is_delay_over: bool,
-) -> Notification {
-    let Some(commit) = progress.index_for_commit_message(common) else { return Notification::Done };
-    if progress.is_held(common.now) {
-        // Entries for this follower are held back briefly (`pacing.rs`), and will carry the commit
-        // index.
-        return Notification::Done;
-    }
-    if !is_delay_over {
-        return Notification::Postponed;
-    }
-    send_commit_message(common, peer, progress, commit);
-    Notification::Done
-}
-
-#[inline(always)]
-fn send_commit_message(common: &mut Common, peer: &NodeId, progress: &mut Progress, commit: Index) {
-    progress.sent_commit = commit;
-    common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
-}
-
-impl Progress {
+impl Recipient<'_> {
     /// Returns the last committed entry that this follower has acknowledged, unless the follower
     /// knows that it is committed.
     #[inline(always)]
-    fn index_for_commit_message(&self, common: &Common) -> Option<Index> {
-        let commit = common.commit.min(self.matched);
-        mutate!(commit, CommitNoticeUnclamped => common.commit);
-        (commit > self.sent_commit).then_some(commit)
+    fn index_for_commit_message(&self, view: &CommitView) -> Option<Index> {
+        // Beyond `matched`, the follower may have entries of another leader.
+        let commit = self.commit.min(self.progress.matched);
+        mutate!(commit, CommitNoticeUnclamped => self.commit);
+        (commit > view.sent()).then_some(commit)
     }
 
     /// Returns the last committed entry that was sent to this follower, unless the follower has
     /// acknowledged that entry, or knows that it is committed.
     #[inline(always)]
-    pub(in crate::raft) fn prev_for_empty_append(
-        &self,
-        common: &Common,
-        peer: &NodeId,
-    ) -> Option<EntryId> {
-        let Replication::Stream { next, .. } = self.replication else { return None };
+    pub(in crate::raft) fn prev_for_empty_append(&self, view: &CommitView) -> Option<EntryId> {
+        let Replication::Stream { next, .. } = self.progress.replication else { return None };
         let last_sent = Index(next.0 - 1);
-        let index = common.commit.min(last_sent);
-        if index <= self.matched || index <= self.sent_commit {
+        let index = self.commit.min(last_sent);
+        if index <= self.progress.matched || index <= view.sent() {
             return None;
         }
         // A follower with a full disk may have dropped the entry, so the check of `prev` would
         // fail.
-        if common.peers.full.contains(peer) {
+        if self.peers.full.contains(self.id) {
             return None;
         }
-        let term = common.log.term(index)?;
+        let term = self.log.term(index)?;
         Some(EntryId { index, term })
     }
 }

@@ -11,11 +11,8 @@
 use core::time::Duration;
 
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::leader::{Follower, Leader};
 use crate::raft::progress::{Progress, Replication};
-use crate::raft::{Raft, Role};
-use crate::types::{Index, Instant};
+use crate::types::{Configuration, Index, Instant, NodeId, earlier};
 
 /// The longest time for which entries are held.
 const PAUSE: Duration = Duration::from_millis(2);
@@ -35,73 +32,112 @@ pub(in crate::raft) struct Pacing {
     /// The end of the pause after the last commit.
     until: Instant,
     /// When the first held entries have to be sent.
-    pub(in crate::raft) due_at: Option<Instant>,
+    due_at: Option<Instant>,
+}
+
+/// The pacing of one follower, on one link.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::raft) struct Pace {
+    /// The last commit did not need this follower.
+    is_spare: bool,
+    /// Until when entries are held back. After that time, nothing is held before all entries were
+    /// sent.
+    held_until: Option<Instant>,
 }
 
 impl Pacing {
-    /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
-    pub(in crate::raft) fn hold_if_spare(
-        &self,
-        progress: &mut Progress,
-        last: Index,
-        now: Instant,
-    ) -> bool {
-        let streams = matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MAX_HELD_ENTRIES);
-        if !(progress.is_spare && streams && now < self.until) {
-            return false;
-        }
-        let is_held = now < *progress.held_until.get_or_insert(self.until);
-        mutate!(is_held, SpareFollowerStarves => true);
-        is_held
+    /// Returns when the first held entries have to be sent.
+    pub(in crate::raft) fn due_at(&self) -> Option<Instant> {
+        self.due_at
     }
-}
 
-impl Progress {
-    /// Returns `true` if entries wait for the end of a pause.
-    pub(in crate::raft) fn is_held(&self, now: Instant) -> bool {
-        self.held_until > Some(now)
-    }
-}
-
-impl Leader {
     /// Records that the commit index has advanced, and marks the followers that this commit did not
-    /// need as spare.
-    pub(in crate::raft) fn update_pacing(&mut self, common: &Common) {
-        let Pacing { commits, until, .. } = &mut self.pacing;
-        *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
-        *until = common.now + PAUSE;
-        let mut halves = common.configuration().voter_sets();
+    /// need as spare. `leader_counts` says that the leader is a voter, and holds `commit` durably.
+    #[inline]
+    pub(in crate::raft) fn on_commit<'f>(
+        &mut self,
+        commit: Index,
+        now: Instant,
+        leader_counts: impl FnOnce() -> bool,
+        configuration: Configuration<'_>,
+        followers: impl Iterator<Item = (&'f NodeId, &'f Progress, &'f mut Pace)>,
+    ) {
+        self.commits = if now < self.until { self.commits.saturating_add(1) } else { 1 };
+        self.until = now + PAUSE;
+        let mut halves = configuration.voter_sets();
         // If the own disk is the slowest one, or voters change, every follower counts.
-        let is_paced =
-            *commits >= BUSY_COMMITS && self.own_matched >= common.commit && common.is_voter();
+        let is_paced = self.commits >= BUSY_COMMITS && leader_counts();
         let first_half = halves.next();
         let voters = if is_paced && halves.next().is_none() { first_half } else { None };
+        // The leader is one of the majority, and the first voters that hold the entry are the rest.
         let mut needed = voters.map_or(0, |voters| voters.quorum() - 1);
-        for (id, follower) in &mut self.followers {
-            let progress = &mut follower.progress;
-            let is_quick = needed > 0 && progress.matched >= common.commit;
+        for (id, progress, pace) in followers {
+            let is_quick = needed > 0 && progress.matched >= commit;
             let is_needed =
                 is_quick && voters.is_some_and(|voters| voters.counts(id, progress.incarnation));
             needed -= usize::from(is_needed);
-            progress.is_spare = voters.is_some() && !is_needed;
+            pace.is_spare = voters.is_some() && !is_needed;
         }
+    }
+
+    /// Clears the timer. Each follower that is still held in this turn sets it again.
+    #[inline(always)]
+    pub(in crate::raft) fn begin_turn(&mut self) {
+        self.due_at = None;
+    }
+
+    /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
+    /// They never do if they are urgent.
+    #[inline(always)]
+    pub(in crate::raft) fn holds(
+        &mut self,
+        pace: &mut Pace,
+        progress: &Progress,
+        last: Index,
+        now: Instant,
+        is_urgent: impl FnOnce() -> bool,
+    ) -> bool {
+        let streams = matches!(
+            progress.replication,
+            Replication::Stream { next, .. } if last.0 < next.0 + MAX_HELD_ENTRIES
+        );
+        if !(pace.is_spare && streams && now < self.until) {
+            return false;
+        }
+        // The first held entry sets the time, so further commits cannot prolong its wait (rule 2).
+        let is_held = now < *pace.held_until.get_or_insert(self.until);
+        mutate!(is_held, SpareFollowerStarves => true);
+        if !is_held || is_urgent() {
+            return false;
+        }
+        self.due_at = earlier(self.due_at, pace.held_until.filter(|at| *at > now));
+        true
     }
 }
 
-impl Raft {
-    /// Returns the last entry that is not held for any follower. If later ones were compacted, that
-    /// would need a snapshot.
-    pub(crate) fn sent_to_spares(&self) -> Index {
-        let last = self.common.log.last().index;
-        let Role::Leader(leader) = &self.role else { return last };
-        let held = leader.followers.values().filter_map(|Follower { progress, .. }| match progress
-            .replication
-        {
-            Replication::Stream { next, .. } if progress.is_held(self.common.now) => {
-                Some(Index(next.0 - 1))
-            }
+impl Pace {
+    /// Returns `true` if entries wait for the end of a pause.
+    #[inline(always)]
+    pub(in crate::raft) fn is_held(&self, now: Instant) -> bool {
+        self.held_until > Some(now)
+    }
+
+    /// Returns the last entry that was sent to the follower, if later ones are held.
+    #[inline]
+    pub(in crate::raft) fn last_sent_if_held(
+        &self,
+        progress: &Progress,
+        now: Instant,
+    ) -> Option<Index> {
+        match progress.replication {
+            Replication::Stream { next, .. } if self.is_held(now) => Some(Index(next.0 - 1)),
             _ => None,
-        });
-        held.fold(last, Index::min)
+        }
+    }
+
+    /// Records that the whole log was sent, so that later entries may be held again.
+    #[inline(always)]
+    pub(in crate::raft) fn on_all_sent(&mut self) {
+        self.held_until = None;
     }
 }

@@ -26,15 +26,15 @@
 //! only if a voter waits, and both followers will store them soon. A wrong guess about that only
 //! costs time.
 
+use super::quickness::Quickness;
+use super::waiting_followers::CommitView;
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::common::Common;
-use crate::raft::leader::{Follower, Leader};
-use crate::raft::message::{LeaderMessage, has_stored};
-use crate::raft::progress::{Progress, Replication};
-use crate::raft::read_index::Requester;
-use crate::raft::replication::is_window_open;
-use crate::raft::{Raft, Role};
-use crate::types::{Configuration, Index, NodeId, StorageKind, Term};
+use crate::raft::log::Log;
+use crate::raft::message::has_stored;
+use crate::raft::peers::LinkedPeers;
+use crate::raft::progress::{Progress, Replication, is_window_open};
+use crate::raft::settings::RaftSettings;
+use crate::types::{Configuration, Index, Instant, NodeId, StorageKind, Term};
 
 /// The number of voters of which the leader and one follower are a majority, while a second
 /// follower can take the place of the first.
@@ -59,192 +59,250 @@ impl Durables {
         mutate!(here, OwnAckOutlivesTerm => self.here);
         *self = Durables { at_leader, here };
     }
-}
 
-impl Common {
-    /// Handles a `Stored` of the leader.
-    pub(in crate::raft) fn on_leader_stored(&mut self, index: Index) {
-        self.durables.at_leader = self.durables.at_leader.max(index);
-        self.commit_what_both_have_stored();
+    /// Handles a `Stored` of the leader, and returns the entry up to which this node may commit.
+    #[inline]
+    pub(in crate::raft) fn on_leader_stored(&mut self, index: Index, log: &Log) -> Index {
+        self.at_leader = self.at_leader.max(index);
+        self.stored_by_both(log)
     }
 
-    /// Counts an acknowledgement of this node that has become durable.
+    /// Counts an acknowledgement of this node that has become durable, and returns the entry up to
+    /// which this node may commit.
     #[inline]
-    pub(in crate::raft) fn on_ack_durable(&mut self, term: Term, matched: Index) {
-        let is_current = term == self.term;
+    pub(in crate::raft) fn on_ack_durable(
+        &mut self,
+        term: Term,
+        matched: Index,
+        current_term: Term,
+        log: &Log,
+    ) -> Option<Index> {
+        // An acknowledgement of an earlier term was for the log of another leader.
+        let is_current = term == current_term;
         mutate!(is_current, OldAckCounts => true);
-        if is_current {
-            self.durables.here = self.durables.here.max(matched);
-            self.commit_what_both_have_stored();
+        if !is_current {
+            return None;
         }
+        self.here = self.here.max(matched);
+        Some(self.stored_by_both(log))
     }
 
+    /// Returns the last entry that is durable at the leader and here (rule 2).
     #[inline]
-    fn commit_what_both_have_stored(&mut self) {
-        let here = self.durables.here;
-        mutate!(here, FollowerCountsVolatile => self.log.last().index);
-        self.raise_commit(self.durables.at_leader.min(here));
+    fn stored_by_both(&self, log: &Log) -> Index {
+        let here = self.here;
+        mutate!(here, FollowerCountsVolatile => log.last().index);
+        self.at_leader.min(here)
     }
 }
 
-impl Leader {
+/// What a leader has vouched for in its term.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::raft) struct SharedCommit {
+    /// The last entry that a follower may commit by itself. It never decreases.
+    vouched: Index,
+    /// The engine's limits leave room for a further write, even if no entry is applied before it.
+    has_headroom: bool,
+}
+
+/// The highest vouched index that was sent to one follower, on one link.
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::raft) struct SentStored(Index);
+
+/// The state of the leader on which vouching depends.
+pub(in crate::raft) struct Facts<'f> {
+    pub(in crate::raft) now: Instant,
+    pub(in crate::raft) commit: Index,
+    /// The first entry of this term.
+    pub(in crate::raft) first_index: Index,
+    pub(in crate::raft) configuration: Configuration<'f>,
+    /// The leader is an admitted voter in `configuration`.
+    pub(in crate::raft) is_voter: bool,
+    pub(in crate::raft) storage: StorageKind,
+    pub(in crate::raft) settings: &'f RaftSettings,
+    pub(in crate::raft) peers: &'f LinkedPeers,
+}
+
+impl SharedCommit {
     /// Returns the last entry that any node may have committed, once an entry of this term is
     /// committed (rule 3).
     #[inline]
-    pub(in crate::raft) fn possibly_committed(&self, common: &Common) -> Index {
-        common.commit.max(self.vouched)
+    pub(in crate::raft) fn possibly_committed(&self, commit: Index) -> Index {
+        commit.max(self.vouched)
     }
 
-    /// Vouches for the entries that have become durable, and sends that to the voters that wait.
+    /// Returns `true` if a follower may commit more than the leader has.
     #[inline]
-    pub(in crate::raft) fn vouch(&mut self, common: &mut Common) {
-        let durable = self.own_matched;
-        mutate!(durable, VouchesVolatile => common.log.last().index);
-        if durable > self.possibly_committed(common)
-            && self.has_voter_waiting_for_more(common)
-            && may_vouch(common)
-            && self.is_vouching_cheap(common)
-        {
-            self.vouched = durable;
-        }
-        if self.vouched > common.commit {
-            self.let_readers_wait(common);
-            self.send_stored(common);
-        }
+    pub(in crate::raft) fn is_ahead_of(&self, commit: Index) -> bool {
+        self.vouched > commit
     }
 
-    /// Returns `true` if a voter watches, or has forwarded a write that is neither committed nor
+    #[inline]
+    pub(in crate::raft) fn set_headroom(&mut self, has_headroom: bool) {
+        self.has_headroom = has_headroom;
+    }
+
+    /// Breaks rule 3. Only mutants use it.
+    pub(in crate::raft) fn forget_vouched(&mut self) {
+        self.vouched = Index(0);
+    }
+
+    /// Returns the leader's last durable entry, unless that is committed or vouched for.
+    #[inline]
+    pub(in crate::raft) fn next_to_vouch_for(
+        &self,
+        durable: Index,
+        commit: Index,
+        log: &Log,
+    ) -> Option<Index> {
+        mutate!(durable, VouchesVolatile => log.last().index);
+        (durable > self.possibly_committed(commit)).then_some(durable)
+    }
+
+    /// Returns `true` if a follower watches, or has forwarded a write that is neither committed nor
     /// vouched for. Reads never count.
     #[inline]
-    fn has_voter_waiting_for_more(&self, common: &Common) -> bool {
-        let covered = self.possibly_committed(common);
-        self.followers().any(|(peer, Follower { progress, .. })| {
-            (progress.awaited > covered || common.peers.watching.contains(peer))
-                && common.configuration().is_admitted_voter(peer, progress.incarnation)
-        })
+    pub(in crate::raft) fn is_wanted_by(
+        &self,
+        peer: &NodeId,
+        view: &CommitView,
+        commit: Index,
+        peers: &LinkedPeers,
+    ) -> bool {
+        view.awaits_more_than(self.possibly_committed(commit)) || peers.watching.contains(peer)
+    }
+
+    /// Vouches for the entries up to `durable`, if that is safe and cheap. `linked` are the linked
+    /// followers.
+    #[inline]
+    pub(in crate::raft) fn vouch_for<'f>(
+        &mut self,
+        durable: Index,
+        facts: &Facts<'_>,
+        linked: impl Iterator<Item = (&'f NodeId, &'f Progress, &'f Quickness)>,
+    ) {
+        if facts.may_vouch() && self.is_vouching_cheap(facts, linked) {
+            self.vouched = durable;
+        }
     }
 
     /// Returns `true` if vouching will hardly delay reads and resets, and will cause no refusal.
-    fn is_vouching_cheap(&self, common: &Common) -> bool {
+    fn is_vouching_cheap<'f>(
+        &self,
+        facts: &Facts<'_>,
+        linked: impl Iterator<Item = (&'f NodeId, &'f Progress, &'f Quickness)>,
+    ) -> bool {
+        let Facts { configuration, peers, .. } = facts;
         // Under steady writes, a majority would never hold all that was vouched for, and a damaged
         // member would wait for ever.
-        if !self.has_headroom || !common.peers.damaged.is_empty() {
+        if !self.has_headroom || !peers.damaged.is_empty() {
             return false;
         }
-        if !self.is_established(common) && is(Mutant::VouchesBeforeOwnCommit) {
+        if facts.commit < facts.first_index && is(Mutant::VouchesBeforeOwnCommit) {
             return true;
         }
-        let configuration = common.configuration();
         let mut quick_voters = 0;
-        for (peer, Follower { progress, .. }) in
-            self.followers().filter(|(_, follower)| follower.linked)
-        {
+        for (peer, progress, quickness) in linked {
             // Even as a learner, an older program would wait for a read index that the next leader
             // lacks.
-            if !has_stored(common.peers.versions.get(peer)) {
+            if !has_stored(peers.versions.get(peer)) {
                 return false;
             }
             let is_quick = configuration.is_admitted_voter(peer, progress.incarnation)
-                && !common.peers.full.contains(peer)
-                && progress.stores_soon(common);
+                && !peers.full.contains(peer)
+                && facts.stores_soon(progress, quickness);
             quick_voters += usize::from(is_quick);
         }
+        // Both followers have to be quick, so that a read need not wait if one of them fails.
         quick_voters + 1 == configuration.len()
     }
 
-    /// Lets each follower whose read is answered in this turn wait for its read index, which may
-    /// not be committed here yet.
-    fn let_readers_wait(&mut self, common: &Common) {
-        for answer in &common.answers.reads {
-            if let (Requester::Peer(peer, _), Some(index)) = answer
-                && let Some(follower) = self.followers.get_mut(peer)
-            {
-                follower.progress.keep_waiting_for(*index);
-            }
-        }
+    /// Returns `true` if a follower waits, and has not got the vouched index on its present link.
+    #[inline]
+    pub(in crate::raft) fn is_owed_to(
+        &self,
+        peer: &NodeId,
+        view: &CommitView,
+        sent: &SentStored,
+        peers: &LinkedPeers,
+    ) -> bool {
+        let is_waiting =
+            view.awaits_more_than(view.sent().max(sent.0)) || peers.watching.contains(peer);
+        is_waiting && sent.0 < self.vouched
     }
 
-    /// Sends the vouched index to each voter that waits, and has not got it on its present link.
-    fn send_stored(&mut self, common: &mut Common) {
-        let Leader { followers, vouched, first_index, .. } = self;
-        for (peer, Follower { linked, progress }) in followers {
-            let is_waiting = progress.awaited > progress.sent_commit.max(progress.sent_stored)
-                || common.peers.watching.contains(peer);
-            if !*linked || !is_waiting || progress.sent_stored >= *vouched {
-                continue;
-            }
-            // The members may have changed since `vouched` was raised. A new voter and this leader
-            // are no majority for those entries.
-            let is_safe = may_vouch(common);
-            mutate!(is_safe, RepeatsToNewVoter => true);
-            if is_safe && may_receive_stored(common, peer, progress, *first_index) {
-                progress.sent_stored = *vouched;
-                common.send_leader_message(
-                    peer,
-                    LeaderMessage::Stored { term: common.term, index: *vouched },
-                );
-            }
+    /// Returns the vouched index if a follower may get it (rule 1), and counts it as sent.
+    #[inline]
+    pub(in crate::raft) fn take_stored(
+        &self,
+        peer: &NodeId,
+        progress: &Progress,
+        sent: &mut SentStored,
+        facts: &Facts<'_>,
+    ) -> Option<Index> {
+        // The members may have changed since `vouched` was raised. A new voter and this leader are
+        // no majority for those entries.
+        let is_safe = facts.may_vouch();
+        mutate!(is_safe, RepeatsToNewVoter => true);
+        if !(is_safe && facts.may_receive_stored(peer, progress)) {
+            return None;
         }
+        sent.0 = self.vouched;
+        Some(self.vouched)
     }
 }
 
-/// Checks the part of rules 1 and 3 that concerns the leader and the members.
-fn may_vouch(common: &Common) -> bool {
-    let Configuration::Seats(entry, members) = common.configuration() else { return false };
-    let has_three_seats = members.seats.len() == SEATS;
-    mutate!(has_three_seats, VouchesAmongFive => members.seats.len() >= SEATS);
-    let has_no_leases = common.settings.lease.is_none();
-    mutate!(has_no_leases, VouchesDespiteLeases => true);
-    has_three_seats
-        && has_no_leases
-        && !members.is_joint()
-        && entry.index <= common.commit
-        && common.is_voter()
-}
+impl Facts<'_> {
+    /// Checks the part of rules 1 and 3 that concerns the leader and the members.
+    fn may_vouch(&self) -> bool {
+        let Configuration::Seats(entry, members) = self.configuration else { return false };
+        let has_three_seats = members.seats.len() == SEATS;
+        mutate!(has_three_seats, VouchesAmongFive => members.seats.len() >= SEATS);
+        // A lease read answers from the commit index, which may be below what a follower has
+        // committed.
+        let has_no_leases = self.settings.lease.is_none();
+        mutate!(has_no_leases, VouchesDespiteLeases => true);
+        has_three_seats
+            && has_no_leases
+            && !members.is_joint()
+            && entry.index <= self.commit
+            && self.is_voter
+    }
 
-/// Checks the part of rule 1 that concerns the receiver. `first_index` is the first entry of this
-/// term.
-fn may_receive_stored(
-    common: &Common,
-    peer: &NodeId,
-    progress: &Progress,
-    first_index: Index,
-) -> bool {
-    let is_voter = common.configuration().is_admitted_voter(peer, progress.incarnation);
-    mutate!(is_voter, VouchesToNonVoter => true);
-    let has_entry_of_term = progress.matched >= first_index;
-    mutate!(has_entry_of_term, VouchesBeforeOwnCommit => true);
-    // A voter may have returned as an older program since `vouched` was raised.
-    let understands = has_stored(common.peers.versions.get(peer));
-    mutate!(understands, VouchesToOlderProgram => true);
-    is_voter && has_entry_of_term && understands
-}
+    /// Checks the part of rule 1 that concerns the receiver.
+    fn may_receive_stored(&self, peer: &NodeId, progress: &Progress) -> bool {
+        let is_voter = self.configuration.is_admitted_voter(peer, progress.incarnation);
+        mutate!(is_voter, VouchesToNonVoter => true);
+        // Counting replicas commits only entries of the leader's own term (Raft, 5.4.2).
+        let has_entry_of_term = progress.matched >= self.first_index;
+        mutate!(has_entry_of_term, VouchesBeforeOwnCommit => true);
+        // A voter may have returned as an older program since `vouched` was raised.
+        let understands = has_stored(self.peers.versions.get(peer));
+        mutate!(understands, VouchesToOlderProgram => true);
+        is_voter && has_entry_of_term && understands
+    }
 
-impl Progress {
-    /// Returns `true` if this follower is likely to acknowledge new entries within two round trips.
-    fn stores_soon(&self, common: &Common) -> bool {
-        let keeps_up = matches!(self.replication, Replication::Stream { bytes, .. } if is_window_open(common, bytes));
+    /// Returns `true` if a follower is likely to acknowledge new entries within two round trips.
+    fn stores_soon(&self, progress: &Progress, quickness: &Quickness) -> bool {
+        let keeps_up = matches!(
+            progress.replication,
+            Replication::Stream { bytes, .. } if is_window_open(self.settings, bytes)
+        );
         // Without a disk, an append takes what a heartbeat takes. Timing both would only measure
         // the noise of a short round trip.
-        keeps_up && (common.storage() == StorageKind::Memory || self.quickness.is_quick(common.now))
-    }
-
-    /// Counts as sent what the follower has committed by itself, so that no commit message follows
-    /// for it.
-    #[inline(always)]
-    pub(in crate::raft) fn note_shared_commit(&mut self, commit: Index) {
-        self.sent_commit = self.sent_commit.max(self.sent_stored.min(self.matched).min(commit));
+        keeps_up && (self.storage == StorageKind::Memory || quickness.is_quick(self.now))
     }
 }
 
-impl Raft {
-    /// Tells a leader whether its limits have room for a further write before any entry is applied.
-    /// A follower's next write can arrive before the leader has applied the one that was answered,
-    /// and must not be refused for that.
-    #[inline]
-    pub(crate) fn set_headroom(&mut self, has_headroom: bool) {
-        if let Role::Leader(leader) = &mut self.role {
-            leader.has_headroom = has_headroom;
-        }
+impl SentStored {
+    /// Returns the last entry, up to the leader's `commit`, that the follower has committed by
+    /// itself.
+    #[inline(always)]
+    pub(in crate::raft) fn committed_by_follower(
+        &self,
+        progress: &Progress,
+        commit: Index,
+    ) -> Index {
+        self.0.min(progress.matched).min(commit)
     }
 }

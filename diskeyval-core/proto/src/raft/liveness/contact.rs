@@ -13,63 +13,77 @@
 use core::time::Duration;
 
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::common::Common;
-use crate::raft::{Raft, Role};
 use crate::types::{Index, Instant};
 
-impl Common {
-    /// Returns the last contact with a leader at which this node could serve.
-    fn useful_leader_contact(&self) -> Option<Instant> {
-        let has_stored_term = self.is_hard_state_durable();
+/// The contact of a node with its cluster.
+#[derive(Clone, Debug, Hash)]
+pub(in crate::raft) struct Contact {
+    /// The interval between heartbeats.
+    heartbeat: Duration,
+    /// When the next contact is due: a heartbeat interval after the last one.
+    due_at: Instant,
+    /// Since when the log has ended at this index, although the leader has committed more.
+    starved: Option<(Instant, Index)>,
+}
+
+impl Contact {
+    pub(in crate::raft) fn new(heartbeat: Duration) -> Contact {
+        Contact { heartbeat, due_at: Instant::ZERO, starved: None }
+    }
+
+    /// Records after an append whether the log, which ends at `last`, lacks entries that the leader
+    /// has committed.
+    #[inline]
+    pub(in crate::raft) fn on_append(&mut self, leader_commit: Index, last: Index, now: Instant) {
+        // A log that has grown since is catching up.
+        let earlier = self.starved.filter(|(_, earlier_last)| *earlier_last == last);
+        self.starved = (leader_commit > last).then(|| earlier.unwrap_or((now, last)));
+    }
+
+    /// Returns the last contact with a leader at which this node could serve. Its log ends at
+    /// `last`.
+    pub(in crate::raft) fn last_useful(
+        &self,
+        leader_contact: Option<Instant>,
+        has_stored_term: bool,
+        last: Index,
+    ) -> Option<Instant> {
         mutate!(has_stored_term, UnstoredTermKeepsClients => true);
-        let contact = self.election.leader_contact.filter(|_| has_stored_term)?;
-        let starved = self.election.starved.filter(|(_, last)| *last == self.log.last().index);
+        let contact = leader_contact.filter(|_| has_stored_term)?;
+        let starved = self.starved.filter(|(_, starved_at)| *starved_at == last);
         mutate!(starved, StarvedFollowerKeepsClients => None);
         Some(starved.map_or(contact, |(since, _)| since.min(contact)))
     }
 
-    /// Records after an append whether the log lacks entries that the leader has committed.
+    /// Returns `true` if a contact within the last heartbeat interval is known.
     #[inline]
-    pub(in crate::raft) fn note_leader_commit(&mut self, commit: Index) {
-        let last = self.log.last().index;
-        // A log that has grown since is catching up.
-        let earlier = self.election.starved.filter(|(_, earlier_last)| *earlier_last == last);
-        self.election.starved = (commit > last).then(|| earlier.unwrap_or((self.now, last)));
+    pub(in crate::raft) fn is_recent(&self, now: Instant) -> bool {
+        now < self.due_at
     }
-}
 
-impl Raft {
     /// Returns the time since the last contact, or zero if that was within a heartbeat interval.
-    #[inline]
-    pub(crate) fn time_out_of_contact(&mut self) -> Duration {
-        if self.common.now < self.contact_due_at { Duration::ZERO } else { self.look_up_contact() }
-    }
-
-    #[inline(never)]
-    fn look_up_contact(&mut self) -> Duration {
-        let common = &self.common;
-        let last_contact = match &self.role {
-            Role::Leader(leader) => leader.quorum_last_contact(common),
-            Role::Follower | Role::Candidate(_) => common.useful_leader_contact(),
-        };
-        mutate!(last_contact, PatienceKeepsClients => common.leader.as_ref().map(|_| common.now));
-        mutate!(last_contact, CutOffLeaderKeepsClients => if self.is_leader() { Some(common.now) } else { last_contact });
-        let heartbeat = common.settings.heartbeat;
+    pub(in crate::raft) fn time_since(
+        &mut self,
+        last_contact: Option<Instant>,
+        now: Instant,
+    ) -> Duration {
+        // After a change of role there may be no contact yet, and the one before still counts.
         if let Some(last_contact) = last_contact {
-            self.contact_due_at = self.contact_due_at.max(last_contact + heartbeat);
+            self.due_at = self.due_at.max(last_contact + self.heartbeat);
         }
-        if common.now < self.contact_due_at {
+        if self.is_recent(now) {
             return Duration::ZERO;
         }
-        common.now.since(self.contact_due_at) + heartbeat
+        now.since(self.due_at) + self.heartbeat
     }
 
     /// Postpones the next contact by the time for which this process has stood still.
-    pub(in crate::raft) fn excuse_late_turn(&mut self, lateness: Duration) {
+    pub(in crate::raft) fn excuse_late_turn(&mut self, lateness: Duration, now: Instant) {
         if is(Mutant::StallSendsClientsAway) {
             return;
         }
-        let latest = self.common.now + self.common.settings.heartbeat;
-        self.contact_due_at = latest.min(self.contact_due_at + lateness);
+        // A stall excuses no more than a contact at this moment would.
+        let latest = now + self.heartbeat;
+        self.due_at = latest.min(self.due_at + lateness);
     }
 }

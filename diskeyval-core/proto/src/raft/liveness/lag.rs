@@ -9,11 +9,57 @@
 use core::time::Duration;
 
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::leader::{Follower, Leader};
-use crate::raft::progress::Progress;
 use crate::types::{Index, Instant};
 
+/// What a follower has to hold to count as caught up.
+#[derive(Clone, Debug, Hash)]
+pub(in crate::raft) struct CatchUp {
+    /// The first entry of the leader's term.
+    first_index: Index,
+    /// The commit index at the last heartbeat.
+    commit_at_heartbeat: Index,
+}
+
+impl CatchUp {
+    pub(in crate::raft) fn new(first_index: Index, commit: Index) -> CatchUp {
+        CatchUp { first_index, commit_at_heartbeat: commit }
+    }
+
+    /// Compares the last match of each follower with the commit index of the previous heartbeat.
+    pub(in crate::raft) fn on_heartbeat<'f>(
+        &mut self,
+        commit: Index,
+        now: Instant,
+        patience: Duration,
+        followers: impl Iterator<Item = (Index, &'f mut Lag)>,
+    ) {
+        // No follower can hold what was committed a moment ago, so each gets a heartbeat for it.
+        let previous_commit = core::mem::replace(&mut self.commit_at_heartbeat, commit);
+        for (matched, lag) in followers {
+            lag.on_heartbeat(now, matched, previous_commit, patience);
+        }
+    }
+
+    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up
+    /// from afar.
+    pub(in crate::raft) fn has_caught_up(&self, matched: Index, lag: &Lag) -> bool {
+        // The commit index of a new leader may be far below what earlier leaders have committed.
+        if matched < self.first_index {
+            return false;
+        }
+        let has_caught_up = matched >= self.commit_at_heartbeat || lag.is_short;
+        mutate!(has_caught_up, FarFollowerNeverCounts => matched >= self.commit_at_heartbeat);
+        has_caught_up
+    }
+
+    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds
+    /// during a round, too.
+    pub(in crate::raft) fn keeps_up(&self, matched: Index, lag: &Lag) -> bool {
+        self.has_caught_up(matched, lag) || (matched >= self.first_index && lag.is_steady)
+    }
+}
+
+/// The rounds of one follower, on one link.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::raft) struct Lag {
     /// The commit index at the beginning of the round, and the time at which the round has taken
@@ -28,7 +74,7 @@ pub(in crate::raft) struct Lag {
 impl Lag {
     /// Ends and begins rounds at a heartbeat. `previous_commit` is what was committed at the
     /// heartbeat before.
-    pub(in crate::raft) fn on_heartbeat(
+    fn on_heartbeat(
         &mut self,
         now: Instant,
         matched: Index,
@@ -42,46 +88,6 @@ impl Lag {
         }
         let was_steady = self.is_steady || self.is_short;
         self.is_steady = self.round.is_none_or(|(_, too_late)| was_steady && now < too_late);
-    }
-
-    pub(in crate::raft) fn is_short(&self) -> bool {
-        self.is_short
-    }
-}
-
-impl Leader {
-    /// Compares each follower with the commit index of the previous heartbeat. Called at every
-    /// heartbeat.
-    pub(in crate::raft) fn measure_lag(&mut self, common: &Common) {
-        let previous_commit = self.commit_at_heartbeat;
-        self.commit_at_heartbeat = common.commit;
-        for Follower { progress, .. } in self.followers.values_mut() {
-            progress.lag.on_heartbeat(
-                common.now,
-                progress.matched,
-                previous_commit,
-                common.patience.timeout,
-            );
-        }
-    }
-
-    /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up
-    /// from afar.
-    pub(in crate::raft) fn has_caught_up(&self, follower: &Follower) -> bool {
-        let Progress { matched, lag, .. } = &follower.progress;
-        if *matched < self.first_index {
-            return false;
-        }
-        let has_caught_up = *matched >= self.commit_at_heartbeat || lag.is_short();
-        mutate!(has_caught_up, FarFollowerNeverCounts => *matched >= self.commit_at_heartbeat);
-        has_caught_up
-    }
-
-    /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds
-    /// during a round, too.
-    pub(in crate::raft) fn keeps_up(&self, follower: &Follower) -> bool {
-        let Progress { matched, lag, .. } = &follower.progress;
-        self.has_caught_up(follower) || (*matched >= self.first_index && lag.is_steady)
     }
 }
 
@@ -101,7 +107,7 @@ mod tests {
                 Index(previous_commit),
                 heartbeat * 6,
             );
-            lag.is_short()
+            lag.is_short
         })
     }
 

@@ -12,12 +12,11 @@
 //! Contact only prevents elections. Reads and leases rely on the rounds that the leader has asked
 //! for, and on nothing else.
 
+use core::time::Duration;
+
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::leader::Leader;
 use crate::raft::message::DurableMessage;
-use crate::raft::{Raft, Role};
-use crate::types::{Instant, NodeId};
+use crate::types::{Instant, Term};
 
 /// A receiving report has no message of its own: it is sent as the confirmation of this round. No
 /// leader asks for this round, so a leader of any release takes it for contact alone.
@@ -30,61 +29,43 @@ pub(in crate::raft) fn is_receiving_report(round: u64) -> bool {
     round == RECEIVING_PSEUDO_ROUND
 }
 
-impl Leader {
-    /// Counts a receiving report as progress, unless the follower's disk is too full to store what
-    /// arrives.
-    pub(in crate::raft) fn on_receiving_report(&mut self, common: &Common, from: &NodeId) {
-        if !common.peers.full.contains(from)
-            && let Some(follower) = self.followers.get_mut(from)
-        {
-            self.last_progress_at = common.now;
-            follower.progress.receiving_reports =
-                follower.progress.receiving_reports.wrapping_add(1);
-        }
-    }
+/// Returns the receiving report of a follower (rule 1).
+pub(in crate::raft) fn receiving_report(term: Term) -> DurableMessage {
+    DurableMessage::Confirmed { term, round: RECEIVING_PSEUDO_ROUND, compared: None }
 }
 
-impl Raft {
-    /// Counts bytes from a peer as contact, since they may delay its heartbeats or answers.
-    pub(crate) fn record_traffic(&mut self, from: &NodeId) {
-        let common = &mut self.common;
-        let is_due = |contact: Option<Instant>| {
-            let is_due =
-                contact.is_some_and(|at| common.now.since(at) >= common.settings.heartbeat);
-            mutate!(is_due, TrafficIsNoContact => false);
-            is_due
-        };
-        match &mut self.role {
-            Role::Follower
-                if common.leader.as_ref() == Some(from)
-                    && is_due(common.election.leader_contact) =>
-            {
-                self.failover_turns = None;
-                common.record_leader_contact(from);
-                common.reset_election_timer();
-                common.send_durable_message(
-                    from,
-                    DurableMessage::Confirmed {
-                        term: common.term,
-                        round: RECEIVING_PSEUDO_ROUND,
-                        compared: None,
-                    },
-                );
-            }
-            Role::Leader(leader) => {
-                if let Some(follower) = leader.followers.get_mut(from)
-                    && follower.linked
-                    && is_due(follower.progress.last_contact)
-                {
-                    // A follower that answers heartbeats has no acknowledgement waiting.
-                    if follower.progress.last_contact_was_forwarded_write {
-                        leader.last_progress_at = common.now;
-                    }
-                    follower.progress.last_contact_was_forwarded_write = true;
-                    follower.progress.last_contact = Some(common.now);
-                }
-            }
-            Role::Follower | Role::Candidate(_) => {}
-        }
+/// Returns `true` if bytes that arrive now count as contact with their sender.
+#[inline]
+pub(in crate::raft) fn is_traffic_contact(
+    last_contact: Option<Instant>,
+    now: Instant,
+    heartbeat: Duration,
+) -> bool {
+    // Bytes only prolong a contact that a whole message has begun. Counting them once in each
+    // heartbeat interval bounds the number of reports.
+    let is_due = last_contact.is_some_and(|at| now.since(at) >= heartbeat);
+    mutate!(is_due, TrafficIsNoContact => false);
+    is_due
+}
+
+/// The kind of the leader's last contact with one follower (rule 2).
+#[derive(Clone, Debug, Default, Hash)]
+pub(in crate::raft) struct Traffic {
+    /// The last contact was a forwarded write, and no answer.
+    was_forwarded_write: bool,
+}
+
+impl Traffic {
+    /// Records a contact by an answer.
+    #[inline(always)]
+    pub(in crate::raft) fn on_reply(&mut self) {
+        self.was_forwarded_write = false;
+    }
+
+    /// Records a contact by a forwarded write. Returns `true` if acknowledgements may be waiting
+    /// for such writes.
+    pub(in crate::raft) fn on_forwarded_write(&mut self) -> bool {
+        // A follower that answers heartbeats has no acknowledgement waiting.
+        core::mem::replace(&mut self.was_forwarded_write, true)
     }
 }

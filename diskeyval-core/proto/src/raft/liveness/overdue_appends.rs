@@ -13,58 +13,59 @@
 //! ```text
 //! leader -> n2   heartbeat, round 7
 //! leader -> n2   append of 5 and 6      no answer for an election timeout
-//! leader -> n2   heartbeat, round 8     `round_after_overdue_appends`
+//! leader -> n2   heartbeat, round 8     `Overdue::last_round_before` gives 7
 //! leader <- n2   confirms round 8       so the append has arrived, too
-//! leader -> n2   empty append after 6   `probe_overdue_followers`, at the next heartbeat
-//! leader <- n2   rejects it             only if it lacks entry 6; the leader then sends the entries again
+//! leader -> n2   empty append after 6   `Overdue::retry`, at the next heartbeat
+//! leader <- n2   rejects it             only if it lacks entry 6, which is then sent again
 //! ```
 //!
 //! New entries keep flowing meanwhile, as far as the window allows, since the second follower
 //! serves its callers from memory.
 
+use core::time::Duration;
+
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::leader::Leader;
-use crate::raft::message::LeaderMessage;
-use crate::raft::replication::append_header;
+use crate::raft::log::Log;
+use crate::raft::progress::Progress;
 use crate::types::{EntryId, Instant};
 
-impl Leader {
-    /// Returns a round that began after all overdue appends were sent, or `None` if no append is
-    /// overdue.
-    pub(in crate::raft) fn round_after_overdue_appends(&self, common: &mut Common) -> Option<u64> {
-        let cutoff = overdue_cutoff(common);
-        let linked = self.followers.values().filter(|follower| follower.linked);
-        let round_before = linked
-            .filter_map(|follower| follower.progress.round_before_overdue_append(cutoff))
-            .max()?;
-        let has_later_round_begun = common.last_round > round_before;
-        Some(if has_later_round_begun { common.last_round } else { common.next_round() })
-    }
-
-    /// Asks each follower at which an overdue append has arrived whether it holds all entries that
-    /// were sent.
-    pub(in crate::raft) fn probe_overdue_followers(&mut self, common: &mut Common) {
-        let cutoff = overdue_cutoff(common);
-        for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            let progress = &mut follower.progress;
-            let Some(index) = progress.last_sent_if_overdue(cutoff) else { continue };
-            let term = common.log.term(index);
-            mutate!(term, RetryRepeatsEntries => None);
-            if let Some(term) = term {
-                progress.on_empty_probe_sent(index, common.now);
-                common.metrics.append_entries_sent += 1;
-                let append = append_header(common).after(EntryId { index, term });
-                common.send_leader_message(peer, LeaderMessage::Append(append));
-            } else {
-                // The entry was compacted, so the end of the turn begins a snapshot transfer.
-                progress.probe_again();
-            }
-        }
-    }
+/// Finds the appends that are overdue at one moment.
+pub(in crate::raft) struct Overdue {
+    /// The time by which an unanswered append must have been sent.
+    cutoff: Instant,
 }
 
-/// Returns the time by which an unanswered append must have been sent to be overdue now.
-fn overdue_cutoff(common: &Common) -> Instant {
-    common.now - common.settings.election_timeout
+/// What to do about an overdue append that has arrived.
+pub(in crate::raft) enum Retry {
+    /// Send an empty append after this entry, the last one that was sent.
+    Probe(EntryId),
+    /// Forget the unanswered appends.
+    StartOver,
+}
+
+impl Overdue {
+    pub(in crate::raft) fn at(now: Instant, election_timeout: Duration) -> Overdue {
+        Overdue { cutoff: now - election_timeout }
+    }
+
+    /// Returns the last round that began before an overdue append to a linked follower, or `None`
+    /// if no append is overdue. The confirmation of any later round shows that it has arrived.
+    pub(in crate::raft) fn last_round_before<'f>(
+        &self,
+        linked: impl Iterator<Item = &'f Progress>,
+    ) -> Option<u64> {
+        linked.filter_map(|progress| progress.round_before_overdue_append(self.cutoff)).max()
+    }
+
+    /// Returns the retry for a follower at which an overdue append has arrived.
+    pub(in crate::raft) fn retry(&self, progress: &Progress, log: &Log) -> Option<Retry> {
+        let index = progress.last_sent_if_overdue(self.cutoff)?;
+        let term = log.term(index);
+        mutate!(term, RetryRepeatsEntries => None);
+        Some(match term {
+            Some(term) => Retry::Probe(EntryId { index, term }),
+            // The entry was compacted, so the end of the turn begins a snapshot transfer.
+            None => Retry::StartOver,
+        })
+    }
 }

@@ -11,79 +11,67 @@
 use alloc::vec::Vec;
 
 use crate::mutants::mutate;
-use crate::raft::common::Common;
-use crate::raft::leader::{Follower, Leader};
 use crate::raft::message::{LeaderMessage, Received};
-use crate::raft::{Outgoing, Raft, Role};
-use crate::types::{Configuration, NodeId};
+use crate::raft::progress::Progress;
+use crate::small::SmallSet;
+use crate::types::{Configuration, Index, NodeId};
 
 /// Returns `true` for a reset permission.
 pub(crate) fn is_reset_permission(message: &Received) -> bool {
     matches!(message, Received::LeaderMessage(LeaderMessage::Offer { .. }, _))
 }
 
-impl Raft {
-    /// Handles a new link to a member with damaged files.
-    pub(crate) fn link_up_damaged(&mut self, peer: &NodeId) {
-        self.common.peers.links.remove(peer);
-        self.common.peers.damaged.insert(peer.clone());
-        if let Role::Leader(leader) = &mut self.role {
-            leader.stop_replicating_to(&self.common, peer);
-        }
-    }
-
-    /// Returns the linked members with damaged files.
-    pub(crate) fn damaged(&self) -> Vec<NodeId> {
-        self.common.peers.damaged.iter().cloned().collect()
-    }
+/// What a leader knows about the copies of the committed entries.
+pub(in crate::raft) struct Copies<'f> {
+    /// The id of the leader.
+    pub(in crate::raft) own_id: &'f NodeId,
+    /// The last entry that is durable in the leader's own log.
+    pub(in crate::raft) own_matched: Index,
+    /// Returns the progress of a linked follower.
+    pub(in crate::raft) linked: &'f dyn Fn(&NodeId) -> Option<&'f Progress>,
+    pub(in crate::raft) configuration: Configuration<'f>,
+    pub(in crate::raft) commit: Index,
+    /// The last entry that any node may have committed.
+    pub(in crate::raft) possibly_committed: Index,
+    /// An entry of the leader's term is committed.
+    pub(in crate::raft) is_established: bool,
 }
 
-impl Leader {
-    /// Stops replication to a damaged member. It may have lost what it had acknowledged.
-    fn stop_replicating_to(&mut self, common: &Common, peer: &NodeId) {
-        let Some(previous) = self.remove_follower(peer) else { return };
-        if common.configuration().is_admitted_voter(peer, previous.progress.incarnation) {
-            let last_contact = previous.progress.last_contact.unwrap_or(self.elected_at);
-            self.old_incarnation_contact.insert(peer.clone(), last_contact);
-        }
-    }
-
-    /// Sends reset permissions to the damaged members that the cluster does not depend on.
-    pub(in crate::raft) fn permit_damaged_members_to_reset(&self, common: &mut Common) {
-        let Configuration::Seats(entry, members) = common.configuration() else { return };
-        let is_changing = entry.index > common.commit;
-        if common.peers.damaged.is_empty() || is_changing || !self.is_established(common) {
-            return;
+impl Copies<'_> {
+    /// Returns those of the damaged members that may reset (rule 2).
+    pub(in crate::raft) fn dispensable(&self, damaged: &SmallSet<NodeId>) -> Vec<NodeId> {
+        let Configuration::Seats(entry, members) = self.configuration else { return Vec::new() };
+        let is_changing = entry.index > self.commit;
+        // A new leader does not know yet how much its predecessors have committed.
+        if is_changing || !self.is_established {
+            return Vec::new();
         }
         let can_do_without = |peer: &&NodeId| {
             if members.member(peer).is_none() {
                 return false;
             }
-            let is_dispensable = self.holds_everything_without(common, peer);
+            let is_dispensable = self.holds_everything_without(peer);
             mutate!(is_dispensable, OffersWithoutMajority => true);
             is_dispensable
         };
-        let to: Vec<NodeId> = common.peers.damaged.iter().filter(can_do_without).cloned().collect();
-        for peer in to {
-            let permission = LeaderMessage::Offer { term: common.term };
-            common.send(peer, Outgoing::LeaderMessage(permission, 0));
-        }
+        damaged.iter().filter(can_do_without).cloned().collect()
     }
 
     /// Returns `true` if a majority of admitted, linked voters holds all that any node may have
     /// committed, without this member.
-    fn holds_everything_without(&self, common: &Common, member: &NodeId) -> bool {
-        let committed = self.possibly_committed(common);
-        mutate!(committed, ResetIgnoresVouched => common.commit);
-        let holds_committed = |id: &NodeId| match self.follower(id) {
+    fn holds_everything_without(&self, member: &NodeId) -> bool {
+        // The damaged member may have committed vouched entries by itself, and answered a write.
+        let committed = self.possibly_committed;
+        mutate!(committed, ResetIgnoresVouched => self.commit);
+        let holds_committed = |id: &NodeId| match (self.linked)(id) {
             _ if id == member => false,
-            _ if *id == common.id => self.own_matched >= committed,
-            Some(Follower { linked: true, progress }) => {
+            _ if id == self.own_id => self.own_matched >= committed,
+            Some(progress) => {
                 progress.matched >= committed
-                    && common.configuration().is_admitted_voter(id, progress.incarnation)
+                    && self.configuration.is_admitted_voter(id, progress.incarnation)
             }
-            Some(_) | None => false,
+            None => false,
         };
-        common.configuration().is_majority(holds_committed)
+        self.configuration.is_majority(holds_committed)
     }
 }

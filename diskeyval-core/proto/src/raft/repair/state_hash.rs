@@ -7,11 +7,9 @@
 use alloc::collections::VecDeque;
 
 use crate::kv::Checkpoint;
-use crate::raft::common::Common;
-use crate::raft::leader::Leader;
 use crate::raft::message::HashVerdict;
 use crate::small::SmallMap;
-use crate::types::{Fault, Incarnation, Index, NodeId};
+use crate::types::{Fault, Index, NodeId};
 
 /// The number of hashes that are kept.
 const MAX_CHECKPOINTS: usize = 128;
@@ -57,7 +55,8 @@ pub(in crate::raft) struct Comparison {
     open: Option<(Index, SmallMap<NodeId, u128>)>,
     /// The number of heartbeats since it was started.
     age: u32,
-    pub(in crate::raft) verdict: Option<HashVerdict>,
+    /// The result of the last comparison.
+    verdict: Option<HashVerdict>,
 }
 
 /// After this many heartbeats, a comparison with missing reports is dropped.
@@ -67,6 +66,11 @@ impl Comparison {
     /// Returns the index to compare, or 0.
     pub(in crate::raft) fn index(&self) -> Index {
         self.open.as_ref().map_or(Index(0), |(at, _)| *at)
+    }
+
+    /// Returns the result of the last comparison.
+    pub(in crate::raft) fn verdict(&self) -> Option<HashVerdict> {
+        self.verdict
     }
 
     /// Starts the next comparison if the last one is complete or too old. Called at every
@@ -109,32 +113,6 @@ impl Comparison {
         self.verdict = Some(verdict);
         self.open = None;
         Some(verdict)
-    }
-}
-
-impl Leader {
-    /// Records the state hash that a voter reports. If the comparison shows that this node's state
-    /// has diverged, this node halts.
-    pub(in crate::raft) fn record_state_hash(
-        &mut self,
-        common: &mut Common,
-        from: &NodeId,
-        incarnation: Incarnation,
-        at: Index,
-        hash: u128,
-    ) {
-        if !common.configuration().is_admitted_voter(from, incarnation) {
-            return;
-        }
-        common.metrics.hashes_compared += 1;
-        let voters = common.configuration().len();
-        if let Some(verdict) = self.comparison.report(from, at, hash, voters)
-            && let Some(fault) = common.checkpoints.check(verdict)
-        {
-            // The other members need the result before this node halts.
-            self.heartbeat(common);
-            common.fault.get_or_insert(fault);
-        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Leadership transfer: because the leader stops, on request, because another member is preferred,
-//! or because the leader has a full disk (`room.rs`) or is slow (`engine/peers/slow_leaders.rs`).
+//! or because the leader has a full disk (`repair/room.rs`) or is slow
+//! (`engine/peers/slow_leaders.rs`).
 //!
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the
 //!    leader's, which accepts no proposals meanwhile. It may write the time once.
@@ -16,9 +17,9 @@ use core::time::Duration;
 
 use crate::mutants::mutate;
 use crate::raft::common::Common;
-use crate::raft::leader::Leader;
+use crate::raft::leader::{Follower, Leader};
 use crate::raft::message::LeaderMessage;
-use crate::raft::read_index::Requester;
+use crate::raft::requester::Requester;
 use crate::raft::{Raft, Role, Transition};
 use crate::small::SmallMap;
 use crate::types::{Instant, NodeId};
@@ -66,11 +67,11 @@ pub(crate) enum TransferError {
 /// The leader priorities that a node knows. They are kept across terms, since a failed attempt may
 /// end a term.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Preference {
+pub(in crate::raft) struct Preference {
     /// This node's own priority.
-    pub(super) own_priority: u8,
+    pub(in crate::raft) own_priority: u8,
     /// The priorities of nodes that are or were linked.
-    pub(super) priorities: SmallMap<NodeId, u8>,
+    pub(in crate::raft) priorities: SmallMap<NodeId, u8>,
     /// The member that leadership was transferred to, until it is seen as leader.
     tried: Option<NodeId>,
     /// The number of failed attempts in a row.
@@ -80,12 +81,12 @@ pub(super) struct Preference {
 }
 
 impl Preference {
-    pub(super) fn new(own_priority: u8) -> Preference {
+    pub(in crate::raft) fn new(own_priority: u8) -> Preference {
         Preference { own_priority, ..Preference::default() }
     }
 
     /// Clears the failed attempts if this leader is the member that leadership was transferred to.
-    pub(super) fn on_leader_seen(&mut self, leader: &NodeId) {
+    pub(in crate::raft) fn on_leader_seen(&mut self, leader: &NodeId) {
         if self.tried.as_ref() == Some(leader) {
             self.tried = None;
             self.failures = 0;
@@ -93,7 +94,7 @@ impl Preference {
     }
 
     /// Records a transfer to a member. It counts as failed until that member is seen as leader.
-    pub(super) fn record_attempt(&mut self, to: &NodeId) {
+    fn record_attempt(&mut self, to: &NodeId) {
         self.tried = Some(to.clone());
         self.failures = (self.failures + 1).min(MAX_FAILURES);
     }
@@ -112,24 +113,24 @@ impl Preference {
     }
 
     /// Returns how long a leader without room for writes waits after a failed attempt.
-    pub(super) fn pause(&self, election_timeout: Duration) -> Duration {
+    fn pause(&self, election_timeout: Duration) -> Duration {
         election_timeout * self.failures
     }
 }
 
 impl Leader {
-    pub(super) fn is_transferring_leadership(&self) -> bool {
+    pub(in crate::raft) fn is_transferring_leadership(&self) -> bool {
         self.transfer.is_some()
     }
 
     /// Returns `true` if the successor has got `TimeoutNow`.
-    pub(super) fn has_sent_timeout_now(&self) -> bool {
+    pub(in crate::raft) fn has_sent_timeout_now(&self) -> bool {
         self.transfer.as_ref().is_some_and(|transfer| transfer.has_sent_timeout_now)
     }
 
     /// Transfers leadership to the most up-to-date linked voter, in place of any other transfer.
     /// Returns `true` if there is one.
-    pub(super) fn hand_over(&mut self, common: &mut Common) -> bool {
+    pub(in crate::raft) fn hand_over(&mut self, common: &mut Common) -> bool {
         self.fail_transfer(common, |_| TransferError::NotLeader);
         let Some(to) = self.most_up_to_date(common) else { return false };
         self.begin_transfer(common, to, Vec::new());
@@ -138,7 +139,7 @@ impl Leader {
 
     /// Transfers leadership to a member, or to the most up-to-date one. There is no answer on
     /// success: the requester sees the new leader.
-    pub(super) fn transfer_leadership_to(
+    pub(in crate::raft) fn transfer_leadership_to(
         &mut self,
         common: &mut Common,
         requester: Requester,
@@ -202,12 +203,7 @@ impl Leader {
             .map(|(id, _)| id.clone())
     }
 
-    pub(super) fn begin_transfer(
-        &mut self,
-        common: &mut Common,
-        to: NodeId,
-        requesters: Vec<Requester>,
-    ) {
+    fn begin_transfer(&mut self, common: &mut Common, to: NodeId, requesters: Vec<Requester>) {
         debug_assert!(self.transfer.is_none(), "one leadership transfer at a time");
         debug_assert!(self.followers.contains_key(&to), "the successor is a follower");
         common.metrics.transfers_started += 1;
@@ -228,7 +224,7 @@ impl Leader {
             transfer.has_sent_timeout_now = true;
             self.lease.end();
             let to = transfer.to.clone();
-            common.send_leader_message(&to, LeaderMessage::TimeoutNow { term: common.term });
+            common.send_leader_message(&to, LeaderMessage::TimeoutNow { term: common.term() });
         }
     }
 
@@ -262,6 +258,35 @@ impl Leader {
     pub(super) fn restart_stability_if_preferred(&mut self, common: &Common, peer: &NodeId) {
         if common.preference.is_above_own(peer) {
             self.stable_since = common.now;
+        }
+    }
+
+    /// Transfers leadership if the disk of this node is full and a voter has room. Called at every
+    /// heartbeat. The pause grows with each failed attempt.
+    pub(super) fn transfer_if_disk_full(&mut self, common: &mut Common) {
+        let is_pause_over = common.now.since(self.stable_since)
+            >= common.preference.pause(common.settings.election_timeout);
+        if !common.is_full()
+            || !is_pause_over
+            || self.transfer.is_some()
+            || !common.log.has_non_genesis_entry()
+        {
+            return;
+        }
+        let linked = |follower: &&Follower| follower.linked;
+        let successor = self
+            .voters(common.configuration())
+            .filter(|(id, _)| !common.peers.full.contains(*id))
+            .filter_map(|(id, _)| Some((id, self.follower(id).filter(linked)?)))
+            .max_by_key(|(id, follower)| {
+                let priority = common.preference.priorities.get(*id).copied();
+                (self.has_caught_up(follower), priority, follower.progress.matched)
+            })
+            .map(|(id, _)| id.clone());
+        mutate!(successor, FullLeaderStays => None);
+        if let Some(to) = successor {
+            common.preference.record_attempt(&to);
+            self.begin_transfer(common, to, Vec::new());
         }
     }
 
@@ -332,6 +357,6 @@ impl Raft {
     /// Steps down, and leaves the next election to the other voters.
     pub(crate) fn step_down_and_abstain(&mut self) {
         self.common.election.steps_aside = true;
-        self.transition(Transition::Follow(self.common.term, None));
+        self.transition(Transition::Follow(self.common.term(), None));
     }
 }

@@ -6,7 +6,7 @@
 //! ```text
 //! term 1: genesis    the leader fails before the commit
 //! term 2: genesis    the next leader repeats it, and commits both
-//! term 2: ...        `seats.rs` appends the first ordinary entry; writes may follow
+//! term 2: ...        `change.rs` appends the first ordinary entry; writes may follow
 //! term 3: no-op
 //! ```
 
@@ -34,7 +34,7 @@ impl Leader {
         debug_assert_eq!(common.log.last().index, self.first_index, "a term begins with one entry");
         debug_assert_eq!(
             common.log.last().term,
-            common.term,
+            common.term(),
             "a leader's log ends in its own term"
         );
     }
@@ -42,7 +42,7 @@ impl Leader {
     /// Returns `true` if ordinary entries may be appended: the log has an entry that is not a
     /// genesis, and this leader is still a voter.
     #[inline]
-    pub(super) fn may_append(&self, common: &Common) -> bool {
+    pub(in crate::raft) fn may_append(&self, common: &Common) -> bool {
         // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then,
         // nothing else is appended.
         common.log.has_non_genesis_entry() && common.is_voter()
@@ -55,7 +55,7 @@ fn new_genesis(common: &mut Common) -> Genesis {
     let configuration = common.configuration();
     let seat = |id: &NodeId| {
         let incarnation = if *id == common.id {
-            Some(common.incarnation)
+            Some(common.incarnation())
         } else {
             common.peers.links.get(id).copied()
         };

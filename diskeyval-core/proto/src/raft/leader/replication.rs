@@ -1,53 +1,82 @@
 //! Log replication: the appends that a leader sends at the end of a turn.
 //!
-//! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
+//! `progress.rs` has the state of each follower, and `latency/pacing.rs` decides which followers
+//! may wait.
 
 use crate::config::MAX_BATCH;
-use crate::mutants::{mutate, want_small_batches};
+use crate::mutants::want_small_batches;
 use crate::raft::common::Common;
-use crate::raft::latency::waiting_followers::is_waiting_for_commit;
-use crate::raft::leader::Leader;
+use crate::raft::leader::{Follower, Leader};
 use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
-use crate::raft::progress::{InFlight, Progress, Replication};
+use crate::raft::progress::{InFlight, Replication, is_window_open};
+use crate::raft::{Raft, Role};
 use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
-use crate::types::{ClusterId, EntryId, Index, earlier};
+use crate::types::{ClusterId, EntryId, Index};
 
 impl Leader {
     /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow,
     /// and then the commit index.
     pub(super) fn replicate(&mut self, common: &mut Common) {
         let last = common.log.last().index;
-        self.pacing.due_at = None;
+        self.pacing.begin_turn();
         let header = append_header(common);
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            let progress = &mut follower.progress;
+            let Follower { progress, commit_view, pace, .. } = follower;
             if progress.was_sent_up_to(last) {
                 continue;
             }
             // Entries for a spare follower, one that is not needed for the majority, may wait,
-            // unless a leadership transfer or the follower itself needs them now. `hold_if_spare`
-            // sets `held_until`.
-            let is_held = self.pacing.hold_if_spare(progress, last, common.now);
-            if is_held
-                && self.transfer.is_none()
-                && !is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
-            {
-                self.pacing.due_at =
-                    earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
+            // unless a leadership transfer or the follower itself needs them now.
+            let is_urgent = || {
+                self.transfer.is_some()
+                    || self.waiting.contains(
+                        peer,
+                        commit_view,
+                        &common.peers,
+                        &common.answers.reads,
+                    )
+            };
+            if self.pacing.holds(pace, progress, last, common.now, is_urgent) {
                 continue;
             }
-            while let Some((append, entry_count)) = take_next_append(progress, common, &header) {
+            while let Some((append, entry_count)) = take_next_append(follower, common, &header) {
                 common.metrics.append_entries_sent += 1;
                 common.send(
                     peer.clone(),
                     Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count),
                 );
             }
-            if progress.was_sent_up_to(last) {
-                progress.held_until = None;
+            if follower.progress.was_sent_up_to(last) {
+                follower.pace.on_all_sent();
             }
         }
         self.send_commit_messages(common, &header);
+    }
+
+    /// Lets pacing choose the spare followers, since the commit index has advanced.
+    pub(super) fn update_pacing(&mut self, common: &Common) {
+        let counts_itself = || self.own_matched >= common.commit() && common.is_voter();
+        let followers = self.followers.iter_mut();
+        self.pacing.on_commit(
+            common.commit(),
+            common.now,
+            counts_itself,
+            common.configuration(),
+            followers.map(|(id, follower)| (id, &follower.progress, &mut follower.pace)),
+        );
+    }
+}
+
+impl Raft {
+    /// Returns the last entry that is not held for any follower. If later ones were compacted, that
+    /// would need a snapshot.
+    pub(crate) fn sent_to_spares(&self) -> Index {
+        let last = self.common.log.last().index;
+        let Role::Leader(leader) = &self.role else { return last };
+        let held = leader.followers.values().filter_map(|Follower { progress, pace, .. }| {
+            pace.last_sent_if_held(progress, self.common.now)
+        });
+        held.fold(last, Index::min)
     }
 }
 
@@ -56,24 +85,25 @@ impl Leader {
 pub(super) fn append_header(common: &Common) -> AppendHeader {
     let configuration = common.configuration().entry();
     let cluster = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
-    AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit }
+    AppendHeader { term: common.term(), log: cluster, configuration, commit: common.commit() }
 }
 
 /// Returns the next append message for a follower, if one may be sent now, and the number of its
 /// entries. Records the append as in flight, or marks the follower as needing a snapshot.
 /// The entries themselves are copied from the log when the message is sent.
 fn take_next_append(
-    progress: &mut Progress,
+    follower: &mut Follower,
     common: &Common,
     header: &AppendHeader,
 ) -> Option<(Append, usize)> {
+    let progress = &mut follower.progress;
     let last = common.log.last().index;
 
     let from = match &progress.replication {
         Replication::Probe { asked: Some(_), .. } => return None,
         Replication::Probe { next, .. } => *next,
         Replication::Stream { next, bytes, .. }
-            if *next <= last && is_window_open(common, *bytes) =>
+            if *next <= last && is_window_open(&common.settings, *bytes) =>
         {
             *next
         }
@@ -118,17 +148,9 @@ fn take_next_append(
         }
         Replication::Snapshot { .. } => {}
     }
-    progress.quickness.on_append_sent(sent_up_to, common.now);
-    progress.sent_commit = progress.sent_commit.max(header.commit.min(sent_up_to));
+    follower.quickness.on_append_sent(sent_up_to, common.now);
+    follower.commit_view.on_sent(header.commit.min(sent_up_to));
     Some((header.after(prev), entry_count))
-}
-
-/// Returns `true` if a follower with this many unacknowledged bytes may get another append.
-#[inline]
-pub(super) fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
-    let is_open = in_flight_bytes < common.settings.append_window;
-    mutate!(is_open, AppendWindowIgnored => true);
-    is_open
 }
 
 /// Returns the size limit of one append. The window limits it, so that the memory for one peer is

@@ -5,7 +5,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::quorum::reached;
-use crate::types::{EntryId, Instant, VoterSet};
+use crate::types::{EntryId, Instant, NodeId, VoterSet};
 
 /// The result of the last check. It stays valid until its time is over, unless a follower is
 /// removed or the patience falls: later contacts can only extend it.
@@ -19,14 +19,14 @@ pub(super) struct KnownQuorum {
 
 impl Leader {
     /// Returns `true` if the leader had no contact with a majority for as long as its patience.
-    pub(super) fn has_lost_its_quorum(&mut self, common: &Common) -> bool {
+    pub(in crate::raft) fn has_lost_its_quorum(&mut self, common: &Common) -> bool {
         if self.quorum_until(common).is_some_and(|until| common.now < until) {
             return false;
         }
         let last_contact = self.quorum_last_contact(common);
         self.known_quorum = last_contact.map(|last_contact| KnownQuorum {
             basis: self.quorum_basis(common),
-            until: last_contact + common.patience.timeout,
+            until: last_contact + common.patience.timeout(),
         });
         self.known_quorum.is_none_or(|known| common.now >= known.until)
     }
@@ -36,10 +36,28 @@ impl Leader {
         let known = self.known_quorum.filter(|known| known.basis == self.quorum_basis(common))?;
         debug_assert!(
             self.quorum_last_contact(common)
-                .is_some_and(|last_contact| last_contact + common.patience.timeout >= known.until),
+                .is_some_and(|last_contact| last_contact + common.patience.timeout() >= known.until),
             "a contact was lost unnoticed"
         );
         Some(known.until)
+    }
+
+    /// Forces a new check of the quorum.
+    pub(in crate::raft) fn forget_quorum(&mut self) {
+        self.known_quorum = None;
+    }
+
+    /// Returns `true` if no follower has stored any uncommitted entry for a long time, although
+    /// there is a majority without this node (`repair/room.rs`).
+    pub(in crate::raft) fn is_stuck(&self, common: &Common) -> bool {
+        let has_recent_contact = |id: &NodeId| {
+            let last_contact = self.follower(id).filter(|follower| follower.linked);
+            let last_contact = last_contact.and_then(|follower| follower.progress.last_contact);
+            last_contact.is_some_and(|at| common.now.since(at) < common.settings.election_timeout)
+        };
+        common.log.last().index > common.commit()
+            && self.headway.has_stopped(common.now, common.patience.timeout())
+            && common.configuration().is_majority(|id| *id != common.id && has_recent_contact(id))
     }
 
     /// Returns what a cached quorum depends on, besides the contacts.
@@ -49,7 +67,7 @@ impl Leader {
 
     /// Returns the last time at which the leader had contact with a majority. `None`: there was
     /// none yet.
-    pub(super) fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
+    pub(in crate::raft) fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
         // Until the first entry of a change of voters is committed, incoming voters cannot cost the
         // leader its office; see `change.rs`.
         let skipped_halves = usize::from(self.can_undo_change(common));
@@ -71,7 +89,7 @@ impl Leader {
     /// a mutant uses it.
     fn has_contact_with_any_majority(&self, common: &Common) -> bool {
         let is_recent = |at: &Option<Instant>| {
-            at.is_some_and(|at| common.now.since(at) < common.patience.timeout)
+            at.is_some_and(|at| common.now.since(at) < common.patience.timeout())
         };
         let recent = self
             .map_followers(|progress| progress.last_contact)
@@ -92,7 +110,7 @@ impl Leader {
             .filter_map(|(id, incarnation, last_contact)| Some((id, incarnation, last_contact?)));
         reached(
             halves,
-            last_contact.chain(core::iter::once((&common.id, common.incarnation, common.now))),
+            last_contact.chain(core::iter::once((&common.id, common.incarnation(), common.now))),
         )
     }
 }

@@ -59,7 +59,7 @@ impl fmt::Display for LevelError {
 impl Common {
     /// Returns whether a peer understands the log of this node, by the program at the last link to
     /// it.
-    pub(super) fn peer_understands_log(&self, peer: &NodeId) -> bool {
+    pub(in crate::raft) fn peer_understands_log(&self, peer: &NodeId) -> bool {
         self.speaks(peer, self.log.level())
     }
 

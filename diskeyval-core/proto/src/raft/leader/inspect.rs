@@ -1,6 +1,7 @@
 //! What a leader has sent to its followers, for the checks of the simulator.
 
 use crate::raft::leader::Follower;
+use crate::raft::leader::commit_notices::recipient;
 use crate::raft::progress::Replication;
 use crate::raft::{Raft, Role};
 use crate::types::{Index, NodeId};
@@ -11,18 +12,16 @@ impl Raft {
     pub(crate) fn sent_commits(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
-        followers.filter(|(_, follower)| follower.linked).map(
-            |(peer, Follower { progress, .. })| {
-                let common = &self.common;
-                let is_waiting = progress.awaited > progress.sent_commit;
-                let owed = match progress.prev_for_empty_append(common, peer) {
-                    Some(prev) if is_waiting => prev.index,
-                    _ if progress.is_held(common.now) => progress.sent_commit,
-                    _ => progress.matched.min(common.commit),
-                };
-                (peer, progress.sent_commit, owed)
-            },
-        )
+        followers.filter(|(_, follower)| follower.linked).map(|(peer, follower)| {
+            let Follower { progress, commit_view: view, pace, .. } = follower;
+            let common = &self.common;
+            let owed = match recipient(common, peer, progress).prev_for_empty_append(view) {
+                Some(prev) if view.awaits_more_than(view.sent()) => prev.index,
+                _ if pace.is_held(common.now) => view.sent(),
+                _ => progress.matched.min(common.commit()),
+            };
+            (peer, view.sent(), owed)
+        })
     }
 
     /// Returns the followers that could take more entries, each with the last entry that was sent

@@ -1,4 +1,5 @@
-//! Requested membership changes: learners, voters and addresses.
+//! Membership changes: learners, voters and addresses. They are requested, or a seat needs them
+//! (`repair/seats.rs`).
 //!
 //! 1. One change at a time. Its entries are appended only after an entry of the current term is
 //!    committed, and only while no membership entry is uncommitted.
@@ -19,12 +20,13 @@
 
 use alloc::vec::Vec;
 
-use super::{Outgoing, Raft, Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::LeaderMessage;
-use crate::raft::read_index::Requester;
+use crate::raft::repair::seats;
+use crate::raft::requester::Requester;
+use crate::raft::{Outgoing, Raft, Role, Transition};
 use crate::small::SmallSort;
 use crate::types::{
     Configuration, Index, Instant, MAX_LEARNERS, MAX_MEMBERS, Member, MemberChange, Membership,
@@ -127,20 +129,117 @@ impl Raft {
     }
 
     /// Steps down if a committed entry has removed this leader.
-    pub(super) fn leave_if_removed(&mut self) {
+    pub(in crate::raft) fn leave_if_removed(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let Configuration::Seats(entry, members) = self.common.configuration() else { return };
-        let is_committed = entry.index <= self.common.commit;
+        let is_committed = entry.index <= self.common.commit();
         mutate!(is_committed, LeavesBeforeCommit => true);
         if members.is_joint() || !is_committed || self.common.is_voter() {
             return;
         }
         leader.send_timeout_now(&mut self.common);
-        self.transition(Transition::Follow(self.common.term, None));
+        self.transition(Transition::Follow(self.common.term(), None));
     }
 }
 
 impl Leader {
+    /// Completes the bootstrap: after the genesis is committed, an ordinary entry follows. Later,
+    /// makes the next membership change, requested or needed.
+    pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
+        debug_assert!(
+            self.transfer.is_none(),
+            "the members do not change during a leadership transfer"
+        );
+        if self.change.is_none() && self.seats.is_checked(common.configuration().entry()) {
+            debug_assert!(
+                matches!(
+                    common.configuration(),
+                    Configuration::Seats(_, members) if self.needed_change(common, members).is_none()
+                ),
+                "a seat needs a change though no link came up since the last look"
+            );
+            return;
+        }
+        // A change of an earlier leader may be uncommitted in other logs. A committed entry of this
+        // term rules out that it returns (rule 1).
+        let is_ready = self.is_established(common);
+        mutate!(is_ready, FillsSeatBeforeOwnCommit => {
+            is_ready || common.log.has_non_genesis_entry()
+        });
+        mutate!(is_ready, ReturnsTooLate => is_ready || self.can_undo_change(common));
+        if !is_ready {
+            return;
+        }
+        if !common.log.has_non_genesis_entry() {
+            self.append(common, Payload::Noop);
+            return;
+        }
+        if self.complete_or_undo_change(common) {
+            return;
+        }
+        let Configuration::Seats(entry, members) = common.configuration() else { return };
+        let is_committed = entry.index <= common.commit();
+        mutate!(is_committed, FillsSeatOnUncommitted => true);
+        if !is_committed {
+            return;
+        }
+        // A leader that is being removed only completes its own removal.
+        let is_voter = common.is_voter();
+        let needed = if is_voter { self.needed_change(common, members) } else { None };
+        let changed = match needed {
+            None if self.change.is_some() => {
+                let members = members.clone();
+                self.next_change(common, &members)
+            }
+            None => {
+                // An incarnation that waits for its seat may get it at any time. Otherwise only a
+                // new link can bring a new incarnation.
+                let is_in_order =
+                    is_voter && self.with_seat_facts(common, |facts| facts.is_in_order(members));
+                self.seats.set_checked_for(is_in_order.then_some(entry));
+                None
+            }
+            needed => needed,
+        };
+        if let Some(changed) = changed {
+            self.append(common, Payload::Members(changed));
+        }
+    }
+
+    /// Returns the members with the next change that a seat needs, if any.
+    fn needed_change(&self, common: &Common, members: &Membership) -> Option<Membership> {
+        self.with_seat_facts(common, |facts| self.seats.needed_change(members, facts))
+    }
+
+    fn with_seat_facts<T>(
+        &self,
+        common: &Common,
+        decide: impl FnOnce(&seats::Facts<'_>) -> T,
+    ) -> T {
+        decide(&seats::Facts {
+            own_id: &common.id,
+            now: common.now,
+            election_timeout: common.settings.election_timeout,
+            announced: &common.known.announced,
+            follower: &|id| {
+                self.follower(id).map(|follower| (follower.progress.incarnation, follower.linked))
+            },
+            has_caught_up: &|id| {
+                self.follower(id).is_some_and(|follower| self.has_caught_up(follower))
+            },
+        })
+    }
+
+    /// Lets the next turn store the new address of a member.
+    pub(in crate::raft) fn on_address_changed(&mut self) {
+        self.seats.check_again();
+    }
+
+    /// Returns `true` if a requested change is in progress.
+    pub(in crate::raft) fn is_changing_members(&self) -> bool {
+        self.change.is_some()
+    }
+
     /// Starts a change, or adds a requester to the same change in progress.
     fn ask_change(
         &mut self,
@@ -182,13 +281,13 @@ impl Leader {
 
     /// Completes or undoes a change of voters, whichever leader has begun it. Returns `false` if
     /// there is none.
-    pub(super) fn complete_or_undo_change(&mut self, common: &mut Common) -> bool {
+    fn complete_or_undo_change(&mut self, common: &mut Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
         if !members.is_joint() {
             return false;
         }
         let can_undo = self.can_undo_change(common);
-        let is_committed = entry.index <= common.commit;
+        let is_committed = entry.index <= common.commit();
         mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_committed && self.change.is_some());
         if is_committed {
             let members =
@@ -213,10 +312,10 @@ impl Leader {
     /// and not committed.
     pub(super) fn can_undo_change(&self, common: &Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
-        if !members.is_joint() || entry.index <= common.commit {
+        if !members.is_joint() || entry.index <= common.commit() {
             return false;
         }
-        let is_of_own_term = entry.term == common.term;
+        let is_of_own_term = entry.term == common.term();
         mutate!(is_of_own_term, ReturnsTooLate => true);
         is_of_own_term
     }
@@ -231,11 +330,7 @@ impl Leader {
 
     /// Returns the members after the next step of the requested change. The current members are
     /// committed.
-    pub(super) fn next_change(
-        &mut self,
-        common: &mut Common,
-        members: &Membership,
-    ) -> Option<Membership> {
+    fn next_change(&mut self, common: &mut Common, members: &Membership) -> Option<Membership> {
         debug_assert!(!members.is_joint(), "one change of voters at a time");
         let pending = self.change.as_ref()?;
         if let Some(error) = pending.failed.clone() {
@@ -282,7 +377,7 @@ impl Leader {
             // The members may have been so before this term, or no longer be so. A committed entry
             // of this term shows that this node still leads.
             Ok(Step::Done) => match pending.last {
-                Some(last) if last <= common.commit => {
+                Some(last) if last <= common.commit() => {
                     self.end_change(common, Ok(last));
                     None
                 }
@@ -299,7 +394,7 @@ impl Leader {
     /// Ends the change, and reports the result to its requesters.
     fn end_change(&mut self, common: &mut Common, result: Result<Index, ReconfigureError>) {
         debug_assert!(
-            !matches!(result, Ok(last) if last > common.commit),
+            !matches!(result, Ok(last) if last > common.commit()),
             "a change succeeds only once it is committed"
         );
         let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
@@ -434,8 +529,8 @@ impl Leader {
 
     /// Returns `true` if the admitted incarnation of a member is this leader, or is linked and has
     /// caught up.
-    pub(super) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
-        (seat.id == common.id && seat.bound == Some(common.incarnation))
+    pub(in crate::raft) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
+        (seat.id == common.id && seat.bound == Some(common.incarnation()))
             || self
                 .follower(&seat.id)
                 .is_some_and(|follower| self.is_linked_in(seat) && self.has_caught_up(follower))
@@ -445,7 +540,7 @@ impl Leader {
     fn send_timeout_now(&mut self, common: &mut Common) {
         let Some(to) = self.most_up_to_date(common) else { return };
         self.lease.end();
-        let message = LeaderMessage::TimeoutNow { term: common.term };
+        let message = LeaderMessage::TimeoutNow { term: common.term() };
         common.send(to, Outgoing::LeaderMessage(message, 0));
     }
 }

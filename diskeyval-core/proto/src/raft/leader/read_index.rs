@@ -4,7 +4,7 @@
 //! 1. The number of a round is unique within a process run, across terms.
 //! 2. A round starts after the reads that it serves were requested, and after an entry of the
 //!    leader's term is committed. Its index is the last entry that any node may have committed by
-//!    then (`shared_commit.rs`).
+//!    then (`latency/shared_commit.rs`).
 //! 3. A confirmation counts only in the term and on the link of its round. It counts for all
 //!    earlier rounds, too.
 //! 4. If the leader and the follower that asks are a majority, the question is the confirmation,
@@ -15,42 +15,18 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::NotNow;
 use crate::mutants::{Mutant, is, mutate};
+use crate::raft::NotNow;
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
+use crate::raft::progress::Progress;
 use crate::raft::quorum::{nearly_reached, reached};
+use crate::raft::requester::Requester;
 use crate::types::{Index, Instant, NodeId};
 
 /// How long reads wait for the answer to an earlier round or request, so that many share the next
 /// one. Where an answer takes longer, several are open at once, and no read takes two round trips.
 pub(crate) const READ_GATHERING: Duration = Duration::from_micros(500);
-
-/// The origin of a request to the leader.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Requester {
-    /// This node itself, with the number of its request.
-    Own(u64),
-    /// A follower, with the number of its request.
-    Peer(NodeId, u64),
-}
-
-impl Requester {
-    /// Returns `true` if both requests come from the same node.
-    pub(super) fn is_of_same_node(&self, other: &Requester) -> bool {
-        match (self, other) {
-            (Requester::Own(_), Requester::Own(_)) => true,
-            (Requester::Peer(peer, _), Requester::Peer(other, _)) => peer == other,
-            (Requester::Own(_), Requester::Peer(..)) | (Requester::Peer(..), Requester::Own(_)) => {
-                false
-            }
-        }
-    }
-
-    pub(super) fn is_peer(&self, id: &NodeId) -> bool {
-        matches!(self, Requester::Peer(peer, _) if peer == id)
-    }
-}
 
 /// The reads that wait for the confirmation of a leader.
 #[derive(Clone, Debug, Default, Hash)]
@@ -82,7 +58,7 @@ impl Round {
 
 /// The largest number of unanswered requests. Honest nodes have a few dozen open requests each, so
 /// only a faulty peer can reach this.
-pub(super) const MAX_REQUESTERS: usize = 1024;
+pub(in crate::raft) const MAX_REQUESTERS: usize = 1024;
 
 impl Rounds {
     /// Queues a read for the next round.
@@ -175,13 +151,16 @@ impl Leader {
         if self.rounds.is_due(common.now) {
             let round = common.next_round();
             common.metrics.read_rounds += 1;
-            let index = self.possibly_committed(common);
-            mutate!(index, RoundIgnoresVouched => common.commit);
+            let index = self.shared_commit.possibly_committed(common.commit());
+            mutate!(index, RoundIgnoresVouched => common.commit());
             self.rounds.begin(round, index, common.now);
             self.send_heartbeats(common, round);
         }
         if let Some(round) = self.confirmed_round(common) {
-            debug_assert!(round <= common.last_round, "only rounds that have begun are confirmed");
+            debug_assert!(
+                round <= common.last_round(),
+                "only rounds that have begun are confirmed"
+            );
             self.lease.on_round_confirmed(round, common.now);
             let answers = self.rounds.confirmed(round);
             common.answers.reads.extend(answers);
@@ -191,8 +170,8 @@ impl Leader {
     /// Returns the last round that a majority has confirmed.
     fn confirmed_round(&self, common: &Common) -> Option<u64> {
         let halves = || common.configuration().voter_sets();
-        let own = core::iter::once((&common.id, common.incarnation, common.last_round));
-        let rounds = self.map_followers(|progress| progress.confirmed_round).chain(own);
+        let own = core::iter::once((&common.id, common.incarnation(), common.last_round()));
+        let rounds = self.map_followers(Progress::confirmed_round).chain(own);
         let confirmed = reached(halves(), rounds.clone());
         mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
         mutate!(confirmed, ReadsWithOneTooFew => {
@@ -202,7 +181,7 @@ impl Leader {
     }
 
     /// Returns the time before which no other node can lead.
-    pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
+    pub(in crate::raft) fn lease_until(&self, common: &Common) -> Option<Instant> {
         let until = self.lease.until()?;
         // An outgoing leader is no voter of the new configuration, whose members may elect another
         // leader in spite of the lease.
@@ -211,7 +190,7 @@ impl Leader {
     }
 
     /// Requests a read index. With a valid lease, the answer is immediate.
-    pub(super) fn ask_read(
+    pub(in crate::raft) fn ask_read(
         &mut self,
         common: &mut Common,
         requester: Requester,
@@ -219,14 +198,14 @@ impl Leader {
     ) -> Result<(), NotNow> {
         if by_lease && self.lease_until(common).is_some_and(|until| common.now < until) {
             common.metrics.lease_reads += 1;
-            common.answers.reads.push((requester, Some(common.commit)));
+            common.answers.reads.push((requester, Some(common.commit())));
             return Ok(());
         }
         if common.answers.reads.len() < MAX_REQUESTERS
             && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
         {
-            let index = self.possibly_committed(common);
-            mutate!(index, QuestionIgnoresVouched => common.commit);
+            let index = self.shared_commit.possibly_committed(common.commit());
+            mutate!(index, QuestionIgnoresVouched => common.commit());
             common.answers.reads.push((requester, Some(index)));
             return Ok(());
         }
@@ -236,7 +215,7 @@ impl Leader {
     /// Returns `true` if the question of a peer makes a round needless (rule 4).
     fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
         let asker = self.map_followers(|_| ()).filter(|(id, ..)| *id == peer);
-        let pair = asker.chain([(&common.id, common.incarnation, ())]);
+        let pair = asker.chain([(&common.id, common.incarnation(), ())]);
         let halves = || common.configuration().voter_sets();
         let is_majority = reached(halves(), pair.clone()).is_some();
         mutate!(is_majority, LearnersQuestionCounts => {

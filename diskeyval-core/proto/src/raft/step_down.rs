@@ -14,9 +14,9 @@ pub const STEPS_DOWN: &str = "steps down as leader";
 /// Why a leader has stepped down. The times are its patience (the adaptive election timeout).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StepDown {
-    /// No majority has answered (`check_quorum.rs`).
+    /// No majority has answered (`leader/check_quorum.rs`).
     QuorumLost(Duration),
-    /// The followers answer, but store nothing (`room.rs`).
+    /// The followers answer, but store nothing (`repair/room.rs`).
     Stuck,
     /// Its own disk has finished nothing.
     DiskStalled(Duration),
@@ -26,8 +26,8 @@ impl Common {
     /// Returns when a leader gives up on its busy disk. The only voter never does: no other node
     /// could lead, and reads need no disk.
     #[inline]
-    pub(in crate::raft) fn leader_gives_up_on_disk_at(&self) -> Option<Instant> {
-        let stalls_at = self.disk_stalls_at()?;
+    pub(super) fn leader_gives_up_on_disk_at(&self) -> Option<Instant> {
+        let stalls_at = self.patience.disk_stalls_at(self.busy_since())?;
         let has_other_voters = !self.is_alone();
         mutate!(has_other_voters, SoleVoterStepsDown => true);
         has_other_voters.then_some(stalls_at)
@@ -37,23 +37,23 @@ impl Common {
 impl Raft {
     /// Steps down if this node leads and must not go on. Returns the reason.
     #[inline]
-    pub(in crate::raft) fn step_down_if_needed(&mut self) -> Option<StepDown> {
+    pub(super) fn step_down_if_needed(&mut self) -> Option<StepDown> {
         let Role::Leader(leader) = &mut self.role else { return None };
         let common = &mut self.common;
         let why = if leader.has_lost_its_quorum(common) {
             common.metrics.quorum_lost += 1;
-            common.patience.lost_quorum_at = Some(common.now);
-            StepDown::QuorumLost(common.patience.timeout)
+            common.patience.on_quorum_lost(common.now);
+            StepDown::QuorumLost(common.patience.timeout())
         } else if leader.is_stuck(common) {
             common.election.steps_aside = true;
             StepDown::Stuck
         } else if common.is_disk_stalled() && common.leader_gives_up_on_disk_at().is_some() {
-            StepDown::DiskStalled(common.patience.timeout)
+            StepDown::DiskStalled(common.patience.timeout())
         } else {
             return None;
         };
         common.record_lost_term();
-        self.transition(Transition::Follow(self.common.term, None));
+        self.transition(Transition::Follow(self.common.term(), None));
         Some(why)
     }
 }
