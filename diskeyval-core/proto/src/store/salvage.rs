@@ -37,7 +37,7 @@ use crate::types::FileName;
 use crate::types::{
     ClusterId, Damage, EntryId, Incarnation, Index, NodeId, OpId, StorageFault, Term,
 };
-use prefix::{Prefix, prefix, runs_from};
+use prefix::{Prefix, runs_from};
 
 /// The verified content of the storage.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -238,7 +238,7 @@ impl Salvage {
                 self.read_next_segment(place + 1);
             }
             Step::Stray(number, _) => {
-                self.left_out.push(of(FileName::Segment(number), 0, what));
+                self.left_out.push(damage_at(FileName::Segment(number), 0, what));
                 self.read_next_unnamed(Some(number));
             }
             Step::Snapshot => self.snapshot_is_wrong(0, &what),
@@ -259,7 +259,7 @@ impl Salvage {
         else {
             return;
         };
-        self.left_out.push(of(FileName::Segment(named.number), 0, what));
+        self.left_out.push(damage_at(FileName::Segment(named.number), 0, what));
         self.scanned.push(Scanned { named, flushes: Vec::new(), stop: Stop::Blank { at: 0 } });
     }
 
@@ -316,7 +316,7 @@ impl Salvage {
             Some(size) => {
                 if size != named.size {
                     let what = format!("{size} bytes, where {} were", named.size);
-                    self.left_out.push(of(file, size.min(named.size), what));
+                    self.left_out.push(damage_at(file, size.min(named.size), what));
                 }
                 self.step = Step::Segment(from);
                 self.directory.read(file, 0, named.size);
@@ -402,7 +402,7 @@ impl Salvage {
     /// Ignores a snapshot with impossible content.
     pub(crate) fn snapshot_is_wrong(&mut self, at: u64, what: &str) {
         if let Some(named) = self.directory.names.as_mut().and_then(|names| names.snapshot.take()) {
-            self.left_out.push(of(FileName::Snapshot(named.number), at, what));
+            self.left_out.push(damage_at(FileName::Snapshot(named.number), at, what));
             self.lost = named.last.index;
         }
         self.directory.forget_snapshot();
@@ -419,7 +419,8 @@ impl Salvage {
         self.flushes = match find_chain(core::mem::take(&mut self.scanned)) {
             Ok(chain) if !self.is_outdated => chain.flushes,
             judged => {
-                let Prefix { flushes, begins_after, damages, lost } = prefix(runs, base, oldest);
+                let Prefix { flushes, begins_after, damages, lost } =
+                    Prefix::select(runs, base, oldest);
                 self.lost = self.lost.max(lost);
                 let is_told = |damage: &Damage| {
                     damages.iter().any(|told| (told.file, told.at) == (damage.file, damage.at))
@@ -436,7 +437,7 @@ impl Salvage {
             .enumerate()
             .find_map(|(at, flush)| Some((at, fold.take(flush).err()?)));
         if let Some((at, damage)) = wrong {
-            self.lost = self.lost.max(highest(&self.flushes[at..]));
+            self.lost = self.lost.max(highest_index(&self.flushes[at..]));
             self.left_out.push(damage);
         }
         let entries = fold.take_entries_after_base().unwrap_or_default();
@@ -459,7 +460,7 @@ impl Salvage {
         let flush = self.flushes.iter().rfind(|flush| flush.records.iter().any(holds));
         let number = flush.map_or(FlushNumber::default(), |flush| flush.header.number);
         let place = flush.map_or(0, |flush| flush.header.at);
-        of(FileName::Segment(number.segment()), place, format!("entry {at}: it {what}"))
+        damage_at(FileName::Segment(number.segment()), place, format!("entry {at}: it {what}"))
     }
 
     // Writing the new state.
@@ -541,7 +542,7 @@ impl Salvage {
 }
 
 /// Returns the highest index in some flushes.
-fn highest(flushes: &[Flush]) -> Index {
+fn highest_index(flushes: &[Flush]) -> Index {
     let records = flushes.iter().flat_map(|flush| &flush.records);
     let entries = records.filter_map(|record| match record {
         Written::Entry { index, .. } => Some(*index),
@@ -550,7 +551,7 @@ fn highest(flushes: &[Flush]) -> Index {
     entries.max().unwrap_or(Index(0))
 }
 
-fn of(file: FileName, at: u64, what: impl Into<String>) -> Damage {
+fn damage_at(file: FileName, at: u64, what: impl Into<String>) -> Damage {
     Damage { file, at, what: what.into() }
 }
 
