@@ -421,7 +421,8 @@ impl Machine {
 
     /// Returns `true` if a write frees at least as much of this state as it adds.
     pub(crate) fn is_balanced(&self, content: &Content) -> bool {
-        matches!(content, Content::Batch(operations) if growth::is_balanced(operations, &self.map, &self.expiries))
+        let Content::Batch(operations) = content else { return false };
+        growth::is_balanced(operations, &self.map, &self.expiries)
     }
 
     /// Returns by how much a write would grow this state at most.

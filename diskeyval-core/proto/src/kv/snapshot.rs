@@ -3,14 +3,17 @@
 //! ```text
 //! snapshot = magic version length head pair* checksum
 //! magic    = "dkv-snap"
-//! version  = u16, little endian like all below; the highest level of an entry that the state has seen
+//! version  = u16, little endian like all below; the highest level of an entry that the state has
+//!            seen
 //! length   = u32, of the head
-//! head     = postcard(last, genesis, configuration, members, sessions, number of pairs, hash of the state)
+//! head     = postcard(last, genesis, configuration, members, sessions, number of pairs,
+//!                     hash of the state)
 //!          | the same, and postcard(time, leases) from version 2 on
 //!          | the same, and postcard(first revision of level 3, latest deletions) from version 3 on
 //!          | the same, and postcard(owners of leases, writes of clients) if there are any
 //! pair     = u32 length of key, u32 length of value, u64 revision, key, value
-//!          | the same, and the expiry from version 2 on: 0 for never, 1 and u64 time, or 2 and u64 lease
+//!          | the same, and the expiry from version 2 on:
+//!            0 for never, 1 and u64 time, or 2 and u64 lease
 //! checksum = 128 bits of XXH3 of everything before
 //! ```
 //!

@@ -44,8 +44,7 @@ impl Common {
     ) -> bool {
         // Of two configurations, the one with the later term is newer, as for logs.
         let recency = |entry: EntryId| (entry.term, entry.index);
-        let committed =
-            self.possible_configurations().next().map(Configuration::entry).unwrap_or_default();
+        let committed = self.possible_configurations().next().map_or_default(Configuration::entry);
         self.possible_configurations().any(|members| members.is_admitted_voter(from, incarnation))
             || (recency(sender_configuration) > recency(committed) && !self.has_living_leader())
     }

@@ -119,7 +119,9 @@ impl Common {
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
         let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit();
         let committed_position = self.known.memberships.iter().rposition(is_committed).unwrap_or(0);
-        mutate!(committed_position, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
+        mutate!(committed_position, LatestMembersAloneHear => {
+            self.known.memberships.len().saturating_sub(1)
+        });
         let by_name =
             self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
         let seats = self.known.memberships[committed_position..].iter();
@@ -149,7 +151,8 @@ impl Common {
         let electorate = self.configuration();
         mutate!(electorate, MembersAtApply => {
             let committed = self.commit().max(Index(1));
-            let applied = self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
+            let applied =
+                self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
             applied.map_or(electorate, |(entry, members)| Configuration::Seats(*entry, members))
         });
         electorate

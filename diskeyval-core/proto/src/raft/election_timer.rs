@@ -4,6 +4,8 @@
 //! The timeout grows with the patience (`liveness/patience.rs`), and for a node that should not
 //! lead (`repair/room.rs`).
 
+use core::debug_assert_matches;
+
 use crate::mutants::{Mutant, is};
 use crate::raft::candidate::Candidate;
 use crate::raft::common::Common;
@@ -139,7 +141,7 @@ impl Raft {
         if !turns.take_turn(common.now) {
             return None;
         }
-        debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
+        debug_assert_matches!(self.role, Role::Follower, "each change of role ends the turns");
         debug_assert!(
             common.election.failover.is_free(common.now, &common.settings),
             "no promise binds a follower that takes turns"

@@ -355,12 +355,11 @@ impl Leader {
         let own = core::iter::once((&common.id, common.incarnation(), self.own_matched));
         let matched = self.map_followers(|progress| progress.matched).chain(own);
         let held = reached(configuration.voter_sets(), matched.clone());
-        mutate!(held, CommitsWithOneTooFew => nearly_reached(configuration.voter_sets(), matched.clone()));
-        mutate!(held, RemovedLeaderCounts => {
-            if common.is_voter() { held } else { nearly_reached(configuration.voter_sets(), matched.clone()) }
-        });
+        let nearly_held = || nearly_reached(configuration.voter_sets(), matched.clone());
+        mutate!(held, CommitsWithOneTooFew => nearly_held());
+        mutate!(held, RemovedLeaderCounts => if common.is_voter() { held } else { nearly_held() });
         mutate!(held, LearnerCounts => {
-            if configuration.has_learners() { nearly_reached(configuration.voter_sets(), matched) } else { held }
+            if configuration.has_learners() { nearly_held() } else { held }
         });
         held
     }

@@ -130,7 +130,9 @@ impl Raft {
         // A node stores the term of a leader before it answers it, and perhaps before it stores any
         // entry.
         let may_have_promised = self.common.term() > Term(0);
-        mutate!(may_have_promised, PromiseLostWithEmptyLog => self.common.log.last().index > Index(0));
+        mutate!(may_have_promised, PromiseLostWithEmptyLog => {
+            self.common.log.last().index > Index(0)
+        });
         mutate!(may_have_promised, PromiseLostByRestart => false);
         if may_have_promised {
             // The node may have had contact with that leader just before the restart, and a lease

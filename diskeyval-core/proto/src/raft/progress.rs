@@ -297,6 +297,8 @@ pub(super) fn is_window_open(settings: &RaftSettings, in_flight_bytes: usize) ->
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
 
     const SENT: Sent = Sent { at: Instant::ZERO, round: 1 };
@@ -312,7 +314,7 @@ mod tests {
     fn a_probe_that_fits_becomes_a_stream() {
         let mut progress = probing(8);
         assert!(progress.on_appended(Index(7), Index(0), Instant::ZERO));
-        assert!(matches!(progress.replication, Replication::Stream { next: Index(8), .. }));
+        assert_matches!(progress.replication, Replication::Stream { next: Index(8), .. });
     }
 
     /// A follower without room would reject all further appends, and they would be sent again as
@@ -323,22 +325,19 @@ mod tests {
         let asked = InFlight { last: Index(20), bytes: 100, ..ASKED };
         progress.replication = Replication::Probe { next: Index(8), asked: Some(asked) };
         progress.on_appended(Index(9), Index(0), Instant::ZERO);
-        assert!(matches!(
+        assert_matches!(
             progress.replication,
             Replication::Probe { next: Index(10), asked: Some(_) }
-        ));
+        );
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), None, "it may be on its way");
         progress.confirmed_round = 2;
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), Some(Index(20)));
         progress.on_empty_probe_sent(Index(20), Instant::ZERO);
         assert!(progress.on_conflict(Index(20), Index(9)));
-        assert!(matches!(
-            progress.replication,
-            Replication::Probe { next: Index(10), asked: None }
-        ));
+        assert_matches!(progress.replication, Replication::Probe { next: Index(10), asked: None });
         progress.replication = Replication::Probe { next: Index(10), asked: Some(asked) };
         progress.on_appended(Index(20), Index(0), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Stream { next: Index(21), .. }));
+        assert_matches!(progress.replication, Replication::Stream { next: Index(21), .. });
     }
 
     #[test]
@@ -363,7 +362,7 @@ mod tests {
         *asked = Some(ASKED);
         progress.matched = Index(4);
         assert!(progress.on_conflict(Index(6), Index(0)));
-        assert!(matches!(progress.replication, Replication::Probe { next: Index(5), .. }));
+        assert_matches!(progress.replication, Replication::Probe { next: Index(5), .. });
     }
 
     #[test]
@@ -372,12 +371,9 @@ mod tests {
         progress.replication = Replication::Snapshot { last: EntryId::new(40, 2) };
         assert!(!progress.on_conflict(Index(7), Index(2)), "a late refusal is no news");
         progress.on_appended(Index(9), Index(30), Instant::ZERO);
-        assert!(
-            matches!(progress.replication, Replication::Snapshot { .. }),
-            "31 follows 30, not 9"
-        );
+        assert_matches!(progress.replication, Replication::Snapshot { .. }, "31 follows 30, not 9");
         progress.on_appended(Index(30), Index(30), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Stream { next: Index(31), .. }));
+        assert_matches!(progress.replication, Replication::Stream { next: Index(31), .. });
     }
 
     /// The log was full and was compacted during the transfer, so the snapshot ends before the log
@@ -387,12 +383,14 @@ mod tests {
         let mut progress = probing(8);
         progress.replication = Replication::Snapshot { last: EntryId::new(40, 2) };
         progress.on_appended(Index(39), Index(50), Instant::ZERO);
-        assert!(
-            matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::new(40, 2))
+        assert_matches!(
+            progress.replication,
+            Replication::Snapshot { last } if last == EntryId::new(40, 2)
         );
         progress.on_appended(Index(40), Index(50), Instant::ZERO);
-        assert!(
-            matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::default())
+        assert_matches!(
+            progress.replication,
+            Replication::Snapshot { last } if last == EntryId::default()
         );
     }
 
@@ -402,7 +400,7 @@ mod tests {
         let mut progress = probing(25);
         progress.on_appended(Index(24), Index(0), Instant::ZERO);
         progress.on_appended(Index(29), Index(0), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Stream { next: Index(30), .. }));
+        assert_matches!(progress.replication, Replication::Stream { next: Index(30), .. });
     }
 
     #[test]
@@ -419,8 +417,8 @@ mod tests {
         ]);
         *bytes = 70;
         progress.on_appended(Index(5), Index(0), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Stream { bytes: 40, .. }));
+        assert_matches!(progress.replication, Replication::Stream { bytes: 40, .. });
         progress.on_appended(Index(6), Index(0), Instant::ZERO);
-        assert!(matches!(progress.replication, Replication::Stream { bytes: 0, .. }));
+        assert_matches!(progress.replication, Replication::Stream { bytes: 0, .. });
     }
 }

@@ -92,7 +92,8 @@ impl Raft {
     /// Returns `true` if any follower needs a snapshot. Every turn asks this.
     #[inline]
     pub(crate) fn has_lagging(&self) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.followers_needing_snapshot().next().is_some())
+        let Role::Leader(leader) = &self.role else { return false };
+        leader.followers_needing_snapshot().next().is_some()
     }
 
     /// Returns the followers in a snapshot transfer, and the learners that receive the log up to

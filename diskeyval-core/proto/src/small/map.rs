@@ -236,12 +236,16 @@ mod tests {
             first in vec((0..16u8, any::<u8>()), 0..12),
             steps in vec((0..6u8, 0..16u8, any::<u8>()), 0..60),
         ) {
-            let (mut map, mut tree) = (SmallMap::from_iter(first.clone()), BTreeMap::from_iter(first));
+            let mut map = SmallMap::from_iter(first.clone());
+            let mut tree = BTreeMap::from_iter(first);
             for (step, key, value) in steps {
                 match step {
                     0 | 1 => assert_eq!(map.insert(key, value), tree.insert(key, value)),
                     2 => assert_eq!(map.remove(&key), tree.remove(&key)),
-                    3 => assert_eq!(map.entry(key).or_insert(value), tree.entry(key).or_insert(value)),
+                    3 => assert_eq!(
+                        map.entry(key).or_insert(value),
+                        tree.entry(key).or_insert(value)
+                    ),
                     4 => assert_eq!(map.get(&key), tree.get(&key)),
                     _ => {
                         // Each entry is visited once, in order.

@@ -139,8 +139,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_small_set_behaves_like_a_tree(first in vec(0..16u8, 0..8), steps in vec((0..4u8, 0..16u8), 0..60)) {
-            let (mut set, mut tree) = (SmallSet::from_iter(first.clone()), BTreeSet::from_iter(first));
+        fn a_small_set_behaves_like_a_tree(
+            first in vec(0..16u8, 0..8),
+            steps in vec((0..4u8, 0..16u8), 0..60),
+        ) {
+            let mut set = SmallSet::from_iter(first.clone());
+            let mut tree = BTreeSet::from_iter(first);
             for (step, item) in steps {
                 match step {
                     0 | 1 => assert_eq!(set.insert(item), tree.insert(item)),

@@ -2,7 +2,8 @@
 //! or writes anything.
 //!
 //! ```text
-//! list files -> superblock -> files that it does not name -> segments -> check the log -> snapshot -> new segment -> open
+//! list files -> superblock -> files that it does not name -> segments -> check the log
+//!      -> snapshot -> new segment -> open
 //! ```
 //!
 //! An old segment is never written to again. The data that was read may be only in a cache, so a
@@ -29,7 +30,7 @@ use bytes::Bytes;
 use super::describe;
 use super::directory::Directory;
 use super::fold::Fold;
-use super::format::{FlushNumber, Written};
+use super::format::Written;
 use super::ops::tell;
 use super::repeat::{first_to_repeat, worth_of};
 use super::superblock::{self, Mark, Names};
@@ -498,10 +499,10 @@ impl Opening {
         let (Some(names), Some(chain)) = (self.directory.names.take(), self.chain.take()) else {
             return Ok(());
         };
-        let base = names.snapshot.map_or(EntryId::default(), |snapshot| snapshot.last);
+        let base = names.snapshot.map_or_default(|snapshot| snapshot.last);
         let mut fold = Fold::new(base, names.segments.first().copied());
         let mut repeat = Vec::new();
-        let mut after = names.segments.last().map_or(FlushNumber::default(), |last| last.after);
+        let mut after = names.segments.last().map_or_default(|last| last.after);
         let mut floor = names.segments.iter().map(|named| named.after).max().unwrap_or_default();
         let mut log_end = Index(0);
         let (before, repeated) =

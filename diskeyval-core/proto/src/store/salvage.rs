@@ -412,7 +412,7 @@ impl Salvage {
     /// Returns everything that was verified; `None` before everything was read.
     pub(crate) fn verified(&mut self) -> Option<Verified> {
         let names = self.directory.names.as_ref().filter(|_| self.step == Step::Read)?;
-        let base = names.snapshot.map_or(EntryId::default(), |snapshot| snapshot.last);
+        let base = names.snapshot.map_or_default(|snapshot| snapshot.last);
         let oldest = names.segments.first().copied();
         let mut fold = Fold::new(base, oldest);
         let runs = core::mem::take(&mut self.runs);
@@ -458,7 +458,7 @@ impl Salvage {
         let holds =
             |record: &Written| matches!(record, Written::Entry { index, .. } if *index == at);
         let flush = self.flushes.iter().rfind(|flush| flush.records.iter().any(holds));
-        let number = flush.map_or(FlushNumber::default(), |flush| flush.header.number);
+        let number = flush.map_or_default(|flush| flush.header.number);
         let place = flush.map_or(0, |flush| flush.header.at);
         damage_at(FileName::Segment(number.segment()), place, format!("entry {at}: it {what}"))
     }

@@ -147,7 +147,8 @@ fn step() -> impl Strategy<Value = Step> {
     let ttl = || prop_oneof![20 => 0..30_u64, 1 => Just(u64::MAX)];
     let count = prop_oneof![30 => 1..60_u32, 1 => 4000..6000_u32];
     prop_oneof![
-        6 => (key(), count, ttl(), 0..9_u64).prop_map(|(from, count, ttl, step)| Step::Expire { from, count, ttl, step }),
+        6 => (key(), count, ttl(), 0..9_u64)
+            .prop_map(|(from, count, ttl, step)| Step::Expire { from, count, ttl, step }),
         2 => key().prop_map(Step::Keep),
         6 => (key(), lease()).prop_map(|(key, lease)| Step::Attach(key, lease)),
         4 => (lease(), ttl()).prop_map(|(lease, ttl)| Step::Grant(lease, ttl)),
@@ -169,7 +170,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn keys_and_leases_expire_in_the_released_order(steps in prop::collection::vec(step(), 0..100)) {
+    fn keys_and_leases_expire_in_the_released_order(
+        steps in prop::collection::vec(step(), 0..100),
+    ) {
         let (mut expiries, mut released) = (Expiries::default(), Released::default());
         for step in steps {
             let mut set = |expiries: &mut Expiries, number, expiry| {
@@ -182,7 +185,8 @@ proptest! {
             match step {
                 Step::Expire { from, count, ttl, step } => {
                     for number in from..from + count {
-                        let expiry = expiries.expiry_after(ttl.saturating_add(u64::from(number) * step % 17));
+                        let ttl = ttl.saturating_add(u64::from(number) * step % 17);
+                        let expiry = expiries.expiry_after(ttl);
                         set(&mut expiries, number, Some(expiry));
                     }
                 }
@@ -198,18 +202,22 @@ proptest! {
                 Step::Renew(lease) => {
                     let ttl = expiries.lease(LeaseId(lease)).map(|lease| lease.ttl);
                     released.leases.extend(ttl.map(|ttl| (lease, expiries.deadline_after(ttl))));
-                    prop_assert_eq!(expiries.renew(LeaseId(lease)), released.leases.contains_key(&lease));
+                    let exists = released.leases.contains_key(&lease);
+                    prop_assert_eq!(expiries.renew(LeaseId(lease)), exists);
                 }
                 Step::Tick(passed) => {
                     expiries.advance(expiries.time.saturating_add(passed));
                     prop_assert_eq!(expiries.take_due(), released.take_due(expiries.time));
-                    prop_assert_eq!(expiries.earliest_time(), released.due().first().map(|(time, ..)| *time));
-                    _ = (expiries.keys.check(), expiries.leases.check(), expiries.keys_by_lease.check());
+                    let earliest = released.due().first().map(|(time, ..)| *time);
+                    prop_assert_eq!(expiries.earliest_time(), earliest);
+                    _ = (expiries.keys.check(), expiries.leases.check());
+                    _ = expiries.keys_by_lease.check();
                 }
                 Step::Reload => {
                     let before = (expiries.hash(), expiries.bytes(), expiries.earliest_time());
                     expiries = reloaded(&expiries);
-                    prop_assert_eq!((expiries.hash(), expiries.bytes(), expiries.earliest_time()), before);
+                    let after = (expiries.hash(), expiries.bytes(), expiries.earliest_time());
+                    prop_assert_eq!(after, before);
                 }
             }
         }

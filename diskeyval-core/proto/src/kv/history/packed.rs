@@ -143,9 +143,15 @@ mod tests {
 
     proptest! {
         #[test]
-        fn updates_come_back_as_they_were_while_older_chunks_are_freed(updates in vec(updates(), 0..100)) {
+        fn updates_come_back_as_they_were_while_older_chunks_are_freed(
+            updates in vec(updates(), 0..100),
+        ) {
             let mut chunks = Chunks { first: u32::MAX - 1, ..Chunks::default() };
-            let packed: Vec<_> = updates.iter().filter_map(|update| Some((chunks.pack(update, update.previous.as_ref().map(|it| &it.value[..]))?, update))).collect();
+            let packed = updates.iter().filter_map(|update| {
+                let previous = update.previous.as_ref().map(|it| &it.value[..]);
+                Some((chunks.pack(update, previous)?, update))
+            });
+            let packed: Vec<_> = packed.collect();
             for (packed, update) in packed {
                 chunks.free_before(&packed);
                 prop_assert_eq!(chunks.key(&packed), &update.key[..]);

@@ -252,9 +252,12 @@ fn key() -> impl Strategy<Value = Bytes> {
 
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
-        60 => (key(), prop_oneof![0..40_usize, 250..260_usize, 0..300_usize]).prop_map(|(key, len)| Step::Insert(key, len)),
+        60 => (key(), prop_oneof![0..40_usize, 250..260_usize, 0..300_usize])
+            .prop_map(|(key, len)| Step::Insert(key, len)),
         20 => key().prop_map(Step::Remove),
-        1 => (key(), key()).prop_map(|(one, other)| Step::CopyLeaves(one.clone().min(other.clone()), one.max(other))),
+        1 => (key(), key()).prop_map(|(one, other)| {
+            Step::CopyLeaves(one.clone().min(other.clone()), one.max(other))
+        }),
         2 => (key(), 0..150_usize).prop_map(|(from, count)| Step::Cut(from, count)),
         5 => key().prop_map(Step::Get),
         5 => (key(), prop::option::of(key()), any::<u64>())

@@ -71,7 +71,7 @@ impl Skimmer {
     /// Returns the wanted pairs since the last call. Only the end of the snapshot shows whether
     /// they are intact.
     pub(in crate::kv) fn take_pairs(&mut self) -> Vec<SkimmedPair> {
-        self.0.skim.as_mut().map(|skim| mem::take(&mut skim.found)).unwrap_or_default()
+        self.0.skim.as_mut().map_or_default(|skim| mem::take(&mut skim.found))
     }
 
     /// Returns what the snapshot has, if it is complete.

@@ -170,9 +170,7 @@ fn a_pair_does_not_keep_the_buffer() {
         999,
     );
     let machine = read(&[&bytes]).expect("all of it").machine;
-    let value = |key: &[u8]| {
-        machine.get(key).map(|found| found.value.as_ptr() as usize).unwrap_or_default()
-    };
+    let value = |key: &[u8]| machine.get(key).map_or_default(|found| found.value.as_ptr() as usize);
     assert!(value(b"k").abs_diff(value(b"l")) > 1);
 }
 
@@ -183,7 +181,11 @@ fn writes() -> impl Strategy<Value = Vec<(Vec<u8>, Vec<u8>)>> {
 
 proptest! {
     #[test]
-    fn encoding_and_decoding_preserve_everything(writes in writes(), chunk in 1..300usize, cut in any::<proptest::sample::Index>()) {
+    fn encoding_and_decoding_preserve_everything(
+        writes in writes(),
+        chunk in 1..300usize,
+        cut in any::<proptest::sample::Index>(),
+    ) {
         let snapshot = frozen(machine(&writes));
         let bytes = bytes_of(snapshot.clone(), chunk);
         let (left, right) = bytes.split_at(cut.index(bytes.len() + 1));

@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::assert_matches;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -231,10 +232,7 @@ fn an_intact_directory_is_recovered_to_its_last_entry_and_no_file_is_deleted() {
         goes_on_alone(&mut folder, LAST);
         // A second recovery is refused.
         let again = recover(&mut folder, usize::MAX).0.expect_err("it is alone");
-        assert!(
-            matches!(&again, NoRecovery::Nothing { why, .. } if why.contains("only voter")),
-            "{again}"
-        );
+        assert_matches!(&again, NoRecovery::Nothing { why, .. } if why.contains("only voter"));
     }
 }
 

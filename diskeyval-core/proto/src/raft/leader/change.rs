@@ -19,6 +19,7 @@
 //!    it may be the only node with that entry.
 
 use alloc::vec::Vec;
+use core::debug_assert_matches;
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
@@ -151,11 +152,9 @@ impl Leader {
             "the members do not change during a leadership transfer"
         );
         if self.change.is_none() && self.seats.is_checked(common.configuration().entry()) {
-            debug_assert!(
-                matches!(
-                    common.configuration(),
-                    Configuration::Seats(_, members) if self.needed_change(common, members).is_none()
-                ),
+            debug_assert_matches!(
+                common.configuration(),
+                Configuration::Seats(_, members) if self.needed_change(common, members).is_none(),
                 "a seat needs a change though no link came up since the last look"
             );
             return;
@@ -288,7 +287,8 @@ impl Leader {
         }
         let can_undo = self.can_undo_change(common);
         let is_committed = entry.index <= common.commit();
-        mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_committed && self.change.is_some());
+        mutate!(is_committed, JointLeftEarly => true);
+        mutate!(is_committed, JointNeverLeft => is_committed && self.change.is_some());
         if is_committed {
             let members =
                 with_change(members, self.change.as_ref().map_or(&[], |pending| &pending.demoted));
@@ -397,7 +397,7 @@ impl Leader {
             !matches!(result, Ok(last) if last > common.commit()),
             "a change succeeds only once it is committed"
         );
-        let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
+        let requesters = self.change.take().map_or_default(|pending| pending.requesters);
         common
             .answers
             .changes

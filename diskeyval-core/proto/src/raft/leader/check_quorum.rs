@@ -36,7 +36,7 @@ impl Leader {
         let known = self.known_quorum.filter(|known| known.basis == self.quorum_basis(common))?;
         debug_assert!(
             self.quorum_last_contact(common)
-                .is_some_and(|last_contact| last_contact + common.patience.timeout() >= known.until),
+                .is_some_and(|contact| contact + common.patience.timeout() >= known.until),
             "a contact was lost unnoticed"
         );
         Some(known.until)

@@ -51,7 +51,9 @@ impl Round {
     /// Returns `true` if the confirmation of the round `number` also confirms this round.
     fn is_confirmed_by(&self, number: u64) -> bool {
         let is_confirmed = self.number <= number;
-        mutate!(is_confirmed, OldRoundConfirms => is_confirmed || (number > 0 && self.number == number + 1));
+        mutate!(is_confirmed, OldRoundConfirms => {
+            is_confirmed || (number > 0 && self.number == number + 1)
+        });
         is_confirmed
     }
 }
@@ -144,7 +146,9 @@ impl Leader {
             return;
         }
         let is_established = self.is_established(common);
-        mutate!(is_established, ReadBeforeOwnCommit => is_established || self.rounds.is_due(common.now));
+        mutate!(is_established, ReadBeforeOwnCommit => {
+            is_established || self.rounds.is_due(common.now)
+        });
         if !is_established {
             return;
         }
@@ -175,7 +179,8 @@ impl Leader {
         let confirmed = reached(halves(), rounds.clone());
         mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
         mutate!(confirmed, ReadsWithOneTooFew => {
-            if self.rounds.current().is_some() { nearly_reached(halves(), rounds) } else { confirmed }
+            let is_open = self.rounds.current().is_some();
+            if is_open { nearly_reached(halves(), rounds) } else { confirmed }
         });
         confirmed
     }
@@ -219,7 +224,8 @@ impl Leader {
         let halves = || common.configuration().voter_sets();
         let is_majority = reached(halves(), pair.clone()).is_some();
         mutate!(is_majority, LearnersQuestionCounts => {
-            is_majority || (common.configuration().has_learners() && nearly_reached(halves(), pair).is_some())
+            let has_learners = common.configuration().has_learners();
+            is_majority || (has_learners && nearly_reached(halves(), pair).is_some())
         });
         if is_majority && !self.is_established(common) && is(Mutant::QuestionBeforeOwnCommit) {
             return true;

@@ -92,7 +92,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn runs_have_the_terms_of_their_entries(steps in proptest::collection::vec((0..5_u64, 0..6_usize), 0..20)) {
+        fn runs_have_the_terms_of_their_entries(
+            steps in proptest::collection::vec((0..5_u64, 0..6_usize), 0..20),
+        ) {
             let (mut runs, mut all) = (Runs::default(), VecDeque::new());
             for (step, count) in steps {
                 if step == 0 {

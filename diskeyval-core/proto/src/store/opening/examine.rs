@@ -20,7 +20,7 @@ use crate::store::format::Salt;
 use crate::store::ops::tell;
 use crate::store::superblock::{Mark, Named, Names};
 use crate::store::verdict::{Flush, Scanned, read_flush, scan_headers};
-use crate::types::{EntryId, FileName, Incarnation, NodeId, StorageFault};
+use crate::types::{FileName, Incarnation, NodeId, StorageFault};
 
 /// The files of a directory that is examined.
 pub trait ReadFiles {
@@ -157,7 +157,7 @@ impl Opening {
         let (Some(names), Some(chain)) = (&self.directory.names, &self.chain) else {
             return Ok(None);
         };
-        let base = names.snapshot.map_or(EntryId::default(), |snapshot| snapshot.last);
+        let base = names.snapshot.map_or_default(|snapshot| snapshot.last);
         let mut fold = Fold::keeping(Runs::default(), base, names.segments.first().copied());
         let segment = |flush: &Flush| flush.header.number.segment();
         let segments = chain.flushes.chunk_by(|one, next| segment(one) == segment(next));

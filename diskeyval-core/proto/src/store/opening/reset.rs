@@ -1,7 +1,8 @@
 //! Replaces damaged storage by new storage. The leader has given permission for that before.
 //!
 //! ```text
-//! list files -> superblock -> void mark and new incarnation in both slots -> quarantine files -> new storage in both slots
+//! list files -> superblock -> void mark and new incarnation in both slots -> quarantine files
+//!      -> new storage in both slots
 //! ```
 //!
 //! 1. No file is moved before both slots are durably marked as void. So after a crash there is

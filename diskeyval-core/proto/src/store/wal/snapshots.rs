@@ -126,7 +126,7 @@ impl Wal {
 
     /// Returns the last entry in the newest durable snapshot.
     pub(in crate::store) fn durable_snapshot(&self) -> EntryId {
-        self.superblock.names.snapshot.map_or(EntryId::default(), |snapshot| snapshot.last)
+        self.superblock.names.snapshot.map_or_default(|snapshot| snapshot.last)
     }
 
     /// Returns its size in bytes.

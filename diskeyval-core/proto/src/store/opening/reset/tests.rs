@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
+use core::assert_matches;
 
 use super::*;
 use crate::io::DiskDone;
@@ -65,7 +66,7 @@ fn start(
 #[test]
 fn a_reset_quarantines_everything_and_starts_empty() {
     let mut folder = damaged();
-    assert!(matches!(start(&mut folder.clone()).0, Some(Err(StorageFault::Damaged(_)))));
+    assert_matches!(start(&mut folder.clone()).0, Some(Err(StorageFault::Damaged(_))));
     let before: Vec<_> = folder.files.iter().map(|(file, bytes)| (*file, bytes.clone())).collect();
     let (recalled, begun, _) = go_on(Opening::reset(origin(NEXT), 40), &mut folder, usize::MAX);
     let recalled = recalled.and_then(Result::ok).expect("a first start");
@@ -103,8 +104,9 @@ fn a_reset_succeeds_with_any_damage_to_the_superblock() {
             3 => slots.truncate(100),
             _ => _ = folder.files.remove(&FileName::Superblock),
         }
-        assert!(
-            matches!(start(&mut folder.clone()).0, Some(Err(StorageFault::Damaged(_)))),
+        assert_matches!(
+            start(&mut folder.clone()).0,
+            Some(Err(StorageFault::Damaged(_))),
             "harm {harm}"
         );
         let (recalled, _, _) = go_on(Opening::reset(origin(NEXT), 0), &mut folder, usize::MAX);
@@ -197,7 +199,7 @@ fn a_short_read_of_the_superblock_is_neither_damage_nor_a_first_start() {
                 fault = opening.done(op, result).err();
             }
         }
-        assert!(matches!(fault, Some(StorageFault::Failed { .. })), "{fault:?}");
+        assert_matches!(fault, Some(StorageFault::Failed { .. }));
     }
 }
 
@@ -225,6 +227,6 @@ fn a_single_void_slot_starts_a_reset() {
     // An incomplete slot does not count.
     let at = if changed[0] { 100 } else { 4096 + 100 };
     void.files.get_mut(&FileName::Superblock).expect("it is there")[at] ^= 1;
-    assert!(matches!(start(&mut void.clone()).0, Some(Err(StorageFault::Damaged(_)))));
+    assert_matches!(start(&mut void.clone()).0, Some(Err(StorageFault::Damaged(_))));
     assert!(told(&void).0.is_some_and(|fault| fault.to_string().contains("is corrupted")));
 }
