@@ -163,7 +163,6 @@ mutants! {
     VouchesBeforeOwnCommit, "vouches-before-own-commit", "11", "A leader vouches before an entry of its own term is committed.";
     VouchesAmongFive, "vouches-among-five", "18c", "A leader vouches although it and one follower are no majority.";
     VouchesToNonVoter, "vouches-to-non-voter", "36a", "A leader vouches to a learner.";
-    VouchesToOlderProgram, "vouches-to-older-program", "U1", "A leader vouches to a voter that has returned with the release before.";
     VouchesDespiteLeases, "vouches-despite-leases", "28", "A leader vouches although it answers reads by a lease.";
     RepeatsToNewVoter, "repeats-to-new-voter", "33", "A leader repeats what it has vouched for during a change of members.";
     FollowerCountsVolatile, "follower-counts-volatile", "69", "A follower commits vouched entries before they are durable in its own log.";

@@ -6,9 +6,7 @@ use alloc::vec::Vec;
 use super::{Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
-use crate::raft::message::{
-    Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest, has_stored,
-};
+use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest};
 use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{
     CloseReason, ClusterId, Entry, EntryId, Fault, Incarnation, Index, NodeId, Payload, Term,
@@ -44,9 +42,6 @@ pub(super) fn check_leader_message(
         LeaderMessage::Append(append) => append.configuration,
         LeaderMessage::Heartbeat(heartbeat) => heartbeat.configuration,
         LeaderMessage::Snapshot(chunk) => chunk.configuration,
-        LeaderMessage::Stored { .. } if !has_stored(common.peers.versions.get(from)) => {
-            return Err(CloseReason::Malformed);
-        }
         LeaderMessage::Commit { .. }
         | LeaderMessage::Stored { .. }
         | LeaderMessage::TimeoutNow { .. } => EntryId::default(),

@@ -11,14 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{ClusterId, Entry, EntryId, Index, Term};
 
-/// The first protocol version that has [`LeaderMessage::Stored`].
-const STORED_SINCE: u16 = 7;
-
-/// Returns `true` if a link of this protocol version may carry [`LeaderMessage::Stored`].
-pub(super) fn has_stored(version: Option<&u16>) -> bool {
-    version.is_some_and(|version| *version >= STORED_SINCE)
-}
-
 /// A message that only a leader sends. It need not wait for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum LeaderMessage {

@@ -30,7 +30,6 @@ use super::quickness::Quickness;
 use super::waiting_followers::CommitView;
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::log::Log;
-use crate::raft::message::has_stored;
 use crate::raft::peers::LinkedPeers;
 use crate::raft::progress::{Progress, Replication, is_window_open};
 use crate::raft::settings::RaftSettings;
@@ -203,11 +202,6 @@ impl SharedCommit {
         }
         let mut quick_voters = 0;
         for (peer, progress, quickness) in linked {
-            // Even as a learner, an older program would wait for a read index that the next leader
-            // lacks.
-            if !has_stored(peers.versions.get(peer)) {
-                return false;
-            }
             let is_quick = configuration.is_admitted_voter(peer, progress.incarnation)
                 && !peers.full.contains(peer)
                 && facts.stores_soon(progress, quickness);
@@ -276,10 +270,7 @@ impl Facts<'_> {
         // Counting replicas commits only entries of the leader's own term (Raft, 5.4.2).
         let has_entry_of_term = progress.matched >= self.first_index;
         mutate!(has_entry_of_term, VouchesBeforeOwnCommit => true);
-        // A voter may have returned as an older program since `vouched` was raised.
-        let understands = has_stored(self.peers.versions.get(peer));
-        mutate!(understands, VouchesToOlderProgram => true);
-        is_voter && has_entry_of_term && understands
+        is_voter && has_entry_of_term
     }
 
     /// Returns `true` if a follower is likely to acknowledge new entries within two round trips.
