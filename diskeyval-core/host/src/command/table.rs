@@ -41,29 +41,38 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(|given| Ok(Command::Set { key: given.bytes(0), value: given.bytes(1) })))
         .notes("`setfile K FILE` takes the value from a file, and `setex` gives a TTL").with_bare_keys(),
     row("get K", Keys, AnyReads, "reads K, linearizable", "value V | absent",
-        Action::Command(|given| Ok(Command::Get { key: given.bytes(0) }))).with_bare_keys().with_data(),
+        Action::Command(|given| Ok(Command::Get { key: given.bytes(0) })))
+        .with_bare_keys().with_data(),
     row("get --raw K", Keys, AnyReads, "prints only the bytes of the value", "only the bytes of its value",
         Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })).with_data(),
     row("getlocal K", Keys, AnyReads, "reads K as this node knows it, which may be stale", "value V | absent",
-        Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys().with_data(),
+        Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) })))
+        .with_bare_keys().with_data(),
     // `set K < FILE` would not do: `set K $EMPTY` in a script would then store whatever is on
     // standard input.
     row("setfile K FILE", Keys, AnyWrites, "gives K the content of FILE (-: stdin)", "ok REVISION",
-        Action::Caller(|given| CallerCommand::SetFile { key: given.bytes(0), file: given.file(1) })),
+        Action::Caller(|given| CallerCommand::SetFile {
+            key: given.bytes(0), file: given.file(1),
+        })),
     row("delete K", Keys, AnyWrites, "removes K", "ok REVISION found | ok REVISION absent",
         Action::Command(|given| Ok(Command::Delete { key: given.bytes(0) }))).with_bare_keys(),
     row("cas K OLD NEW", Keys, AnyWrites, "sets K to NEW if it is OLD (-: absent)", "ok REVISION | mismatch REVISION|absent",
         Action::Command(kinds::cas))
         .notes("like `set`, it removes the TTL of K").with_bare_keys(),
     row("add K BY", Keys, AnyWrites, "adds BY to the number in K", "ok REVISION VALUE",
-        Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys().with_data(),
+        Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? })))
+        .with_bare_keys().with_data(),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
         Action::Command(|given| Ok(Command::Batch(batch::parse(&given.bytes(0))?))))
         .notes("further operations are {\"check\":\"K\",\"revision\":N}, {\"add\":\"K\",\"by\":N}, \
-            {\"check_count\":\"PREFIX\",\"min\":N,\"max\":N} and {\"append\":\"PREFIX\",\"value\":\"V\"}; `hex` takes a value as \
-            hexadecimal digits, and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that form").with_data(),
+            {\"check_count\":\"PREFIX\",\"min\":N,\"max\":N} and \
+            {\"append\":\"PREFIX\",\"value\":\"V\"}; `hex` takes a value as hexadecimal digits, \
+            and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that \
+            form").with_data(),
     row("setex SECONDS K V", Keys, AnyWrites, "gives K the value V, and deletes K after that time", "ok REVISION",
-        Action::Command(|given| Ok(Command::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))).with_bare_keys(),
+        Action::Command(|given| Ok(Command::SetExpiring {
+            ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2),
+        }))).with_bare_keys(),
     row("expire K SECONDS|never", Keys, AnyWrites, "changes when K expires", "ok REVISION found | ok REVISION absent",
         Action::Command(kinds::expire)).with_bare_keys(),
     row("ttl K", Keys, OperatorReads, "the time to live (TTL) that K has left", "ttl SECONDS | ttl none | absent",
@@ -73,14 +82,16 @@ pub(super) static TABLE: &[Row] = &[
         .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches").with_data(),
     row("lock K SECONDS", Locks, AnyWrites, "with COMMAND... after it: runs that while it holds the lock K", "as COMMAND",
         Action::Command(|given| Ok(Command::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
-        .notes("`diskeyval ctl lock K SECONDS COMMAND...` waits that long for the lock, and releases it when COMMAND ends; so does \
-            `diskeyval client`").with_bare_keys(),
+        .notes("`diskeyval ctl lock K SECONDS COMMAND...` waits that long for the lock, and \
+            releases it when COMMAND ends; so does `diskeyval client`").with_bare_keys(),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
         Action::Command(|_| Ok(Command::Locks))).with_data(),
     row("unlock --force K [TOKEN]", Locks, AnyWrites, "takes the lock K from its holder", "ok TOKEN HOLDER",
-        Action::Command(|given| Ok(Command::ForceUnlock { name: given.bytes(0), token: given.number(1) })))
-        .notes("that is for a holder that hangs; a script uses `diskeyval ctl lock K SECONDS COMMAND...`, which releases the lock when \
-            COMMAND ends"),
+        Action::Command(|given| Ok(Command::ForceUnlock {
+            name: given.bytes(0), token: given.number(1),
+        })))
+        .notes("that is for a holder that hangs; a script uses `diskeyval ctl lock K SECONDS \
+            COMMAND...`, which releases the lock when COMMAND ends"),
     row("keys PREFIX", Prefixes, AnyReads, "all keys with this prefix (\"\": all)", "one key a line",
         Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })).with_data(),
     row("scan PREFIX [LIMIT] [--hex]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
@@ -94,32 +105,39 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(kinds::changes))
         .notes("`now` is the present position").with_bare_keys().with_data(),
     row("watch PREFIX", Prefixes, AnyReads, "shows each update; at a prompt, until Enter", "",
-        Action::Command(|given| Ok(Command::Watch { range: given.prefix() }))).with_bare_keys().with_data(),
+        Action::Command(|given| Ok(Command::Watch { range: given.prefix() })))
+        .with_bare_keys().with_data(),
     row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
         .notes("the keys of locks stay; --dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
     row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite] [--force]", Prefixes, OperatorWrites, "brings back the keys that a deletion has taken", "JSON",
         Action::Run(undo::undo))
-        .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with `--overwrite` all its writes, and leaves \
-            alone every key that has changed since, has expired or had a lease. It is refused if the node has forgotten which keys were \
-            deleted again, unless `--force` is given.; --dry-run shows what would be done; without UNTIL, it is refused if \
-            several deletions can be meant").with_data(),
+        .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with \
+            `--overwrite` all its writes, and leaves alone every key that has changed since, has \
+            expired or had a lease. It is refused if the node has forgotten which keys were \
+            deleted again, unless `--force` is given; --dry-run shows what would be done; without \
+            UNTIL, it is refused if several deletions can be meant").with_data(),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
         Action::Command(|given| Ok(Command::Backup { file: given.file(0) }))),
     row("export PREFIX [FILE] [--local]", Moving, OperatorReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
         Action::Caller(|given| CallerCommand::Export { prefix: given.bytes(0), file: given.file(1), is_local: given.has("--local") }))
         .notes("locks and leased keys are left out, and counted on stderr; with --local, `ctl` exports what its node has, also without a majority"),
     row("import FILE [--literal|--escaped] [--partial] [--stale]", Moving, AnyWrites, "sets the keys of an export, of etcd, Consul or Redis", "ok REVISION COUNT",
-        Action::Caller(|given| CallerCommand::Import { file: given.file(0), flags: ImportFlags::of(given) }))
-        .notes("FILE (-: stdin) comes from `export`, `etcdctl get -w json` or `consul kv export`, or is \
-            redis://[USER@]HOST[:PORT][/DATABASE], with the password in REDISCLI_AUTH; lines of JSON with \\x need --literal, which \
-            keeps that text, or --escaped, which reads it as `scan` and exports of format 1 have it; --partial accepts a source of which \
-            something would be lost, such as lists; --stale accepts a replica that has lost its master"),
+        Action::Caller(|given| CallerCommand::Import {
+            file: given.file(0), flags: ImportFlags::of(given),
+        }))
+        .notes("FILE (-: stdin) comes from `export`, `etcdctl get -w json` or `consul kv export`, \
+            or is redis://[USER@]HOST[:PORT][/DATABASE], with the password in REDISCLI_AUTH; lines \
+            of JSON with \\x need --literal, which keeps that text, or --escaped, which reads it \
+            as `scan` and exports of format 1 have it; --partial accepts a source of which \
+            something would be lost, such as lists; --stale accepts a replica that has lost its \
+            master"),
     row("import --between REVISION UNTIL FILE [--dry-run] [--literal|--escaped] [--partial] [--stale]", Moving, AnyWrites, "sets only the keys whose last write lies in that range", "ok REVISION COUNT",
         Action::Caller(for_callers::import_between))
-        .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and includes UNTIL; no key is created or \
-            deleted; stderr says how many keys stay absent or keep another value; --dry-run lists those there, and on stdout the keys \
-            that would be set, each after the revision of its last write"),
+        .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and \
+            includes UNTIL; no key is created or deleted; stderr says how many keys stay absent or \
+            keep another value; --dry-run lists those there, and on stdout the keys that would be \
+            set, each after the revision of its last write"),
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
         Action::Command(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",
@@ -164,12 +182,12 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(kinds::change)),
     row("init", Node, OperatorWrites, "starts a new, empty cluster; once, at any node", "ok | exists",
         Action::Run(init::init))
-        .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all data, fencing tokens would begin \
-            anew, so start from a backup then"),
+        .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all \
+            data, fencing tokens would begin anew, so start from a backup then"),
     row("init FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
         Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
-        .notes("this is for replicas with discovery that have lost all data, and keeps fencing tokens rising; fixed members use \
-            `diskeyval restore`"),
+        .notes("this is for replicas with discovery that have lost all data, and keeps fencing \
+            tokens rising; fixed members use `diskeyval restore`"),
     row("recover --accept-data-loss", Moving, OperatorWrites, "forces a new cluster, if a majority is lost for good", "ok REVISION",
         Action::Command(|_| Ok(Command::Recover)))
         .notes("writes that only the lost nodes have are gone then"),
