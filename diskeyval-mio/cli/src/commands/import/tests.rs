@@ -192,9 +192,11 @@ fn a_pipe_is_read_again_whether_or_not_it_can_be_copied() {
 fn a_pipe_of_etcd_without_values_is_refused_whether_or_not_it_can_be_copied() {
     for create in [Temporary::new, no_directory] {
         for (value, is_refused) in [("", true), (r#","value":"MQ==""#, false)] {
-            let others = r#",{"key":"Yg=="}"#.repeat(MIB);
-            let text = format!(r#"{{"kvs":[{{"key":"YQ=="{value}}}{others}]}}"#);
-            let mut pipe = Pipe::new(Box::new(Cursor::new(text)), create);
+            // A pipe comes in pieces, and the first fits into the memory.
+            let others = r#",{"key":"Yg=="}"#.repeat(MIB / 4);
+            let start = Cursor::new(format!("{{\"kvs\":[\n{{\"key\":\"YQ==\"{value}}}{others}"));
+            let rest = Cursor::new(others.repeat(3) + "]}");
+            let mut pipe = Pipe::new(Box::new(start.chain(rest)), create);
             let refusal = check_pipe(&mut pipe, "-", ImportFlags::default()).err();
             let names_cause = refusal.map(|why| format!("{why:?}").contains("--keys-only"));
             assert_eq!(names_cause, is_refused.then_some(true));
