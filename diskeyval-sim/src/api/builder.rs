@@ -523,6 +523,7 @@ impl Sim {
                     first.difference(&second).filter(|_| violation.rule != "P2")
                 {
                     violation.what += &format!("\n{difference}");
+                    hunted.does_not_repeat = true;
                 }
                 hunted.failure = Some(failure);
                 break;
@@ -568,11 +569,10 @@ impl Sim {
         match self.hunt(seeds, &mut fresh) {
             Err(impossible) => panic!("{impossible}"),
             Ok(Hunted { failure: None, .. }) => {}
-            Ok(Hunted { failure: Some(failure), .. }) => {
+            Ok(Hunted { failure: Some(failure), does_not_repeat, .. }) => {
                 // No fault causes P2 and P3, and a seed that does not repeat cannot be shrunk.
-                let is_of_faults = |it: &Violation| {
-                    !["P2", "P3"].contains(&it.rule) && !it.what.contains(journal::DIFFERS)
-                };
+                let is_of_faults =
+                    |it: &Violation| !["P2", "P3"].contains(&it.rule) && !does_not_repeat;
                 let Some(violation) = failure.violation.as_ref().filter(|it| is_of_faults(it))
                 else {
                     panic!("{failure}")

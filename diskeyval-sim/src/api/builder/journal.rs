@@ -11,9 +11,6 @@ use crate::trace::observe::{Checker, Time, Violation};
 use crate::workload::story::seconds;
 use crate::workload::tasks::{Place, changed_keys};
 
-/// How the description of a difference begins.
-pub(super) const DIFFERS: &str = "The seed does not repeat.";
-
 #[derive(Default)]
 pub(super) struct Journal(Vec<Entry>);
 
@@ -55,8 +52,8 @@ impl Journal {
         });
         let other = if one == other { "that call had other values" } else { &other };
         Some(format!(
-            "{DIFFERS} In one run, {one}; in the next, {other}. Other keys or values come from \
-             the system's random numbers or time (use `node.random_id()` and \
+            "The seed does not repeat. In one run, {one}; in the next, {other}. Other keys or \
+             values come from the system's random numbers or time (use `node.random_id()` and \
              `node.time_of_day()`), or from the order of a `HashMap`. Another order of calls \
              comes from `select!` or a `watch` channel of tokio (build with RUSTFLAGS=\"--cfg \
              tokio_unstable\", or say `biased;`)."

@@ -43,6 +43,8 @@ pub struct Hunted {
     pub coverage: Coverage,
     /// The first seed that failed, with its events.
     pub failure: Option<Outcome>,
+    /// The program has made other calls when that seed was run again.
+    pub(super) does_not_repeat: bool,
 }
 
 impl Hunted {

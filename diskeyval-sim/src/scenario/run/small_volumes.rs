@@ -63,10 +63,7 @@ pub(super) fn writes_go_on(
             bounds.request,
             "the status is wrong about the size of a volume",
             |world| {
-                world
-                    .engine(leader)
-                    .and_then(|engine| engine.status().trouble)
-                    .is_some_and(|it| it.contains("too small"))
+                world.engine(leader).is_some_and(diskeyval_core::Engine::warns_of_small_volume)
                     == warns
             },
         )?;

@@ -80,6 +80,11 @@ impl Engine {
         self.raft.configuration().entry()
     }
 
+    /// Returns `true` if the status warns that the volume is too small for the data.
+    pub fn warns_of_small_volume(&self) -> bool {
+        self.raft.store().volume_trouble().is_some_and(|it| self.status().trouble == Some(it))
+    }
+
     /// Returns the hash of the replicated state at [`Vitals::applied`].
     pub fn state_hash(&self) -> u128 {
         self.state.kv.hash()
