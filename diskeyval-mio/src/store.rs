@@ -101,8 +101,9 @@ pub type Node = Store<kind::Node>;
 ///
 /// A handle is cheap to clone. Calls block for the [timeout](crate::ClientConfig::timeout) at most,
 /// and fail as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If
-/// the nodes do not allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The
-/// client ends when its last handle, lease, lock, watcher and mirror are dropped.
+/// the nodes do not allow a call, it fails as
+/// [`Refusal::AccessDenied`](crate::Refusal::AccessDenied). The client ends when its last handle,
+/// lease, lock, watcher and mirror are dropped.
 pub type Client = Store<kind::Client>;
 
 /// A [`Node`] or a [`Client`], with the methods that both have. Use it in a program that is a

@@ -57,8 +57,9 @@ pub type Node = Store<kind::Node>;
 ///
 /// A handle is cheap to clone. Calls end after the [timeout](crate::ClientConfig::timeout) at most,
 /// and fail as [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node has answered in time. If
-/// the nodes do not allow a call, it fails as [`Refusal::ByNode`](crate::Refusal::ByNode). The
-/// client ends when its last handle, lease, lock, watcher and mirror are dropped.
+/// the nodes do not allow a call, it fails as
+/// [`Refusal::AccessDenied`](crate::Refusal::AccessDenied). The client ends when its last handle,
+/// lease, lock, watcher and mirror are dropped.
 ///
 /// The client runs on a thread that all nodes and clients of the process share. Dropping a future
 /// has the effect that *Cancellation* describes at the method of [`Node`].

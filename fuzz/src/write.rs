@@ -49,8 +49,7 @@ pub fn whole_frame(scene: &Scene, chance: &mut Unstructured<'_>) -> Result<Vec<u
         }
         2 => writer.kind(2),
         3 => {
-            writer.kind(3);
-            writer.reason()?;
+            writer.goodbye()?;
         }
         4 => writer.kind(4),
         5..=7 => writer.leader_message()?,
@@ -236,12 +235,22 @@ impl Writer<'_, '_, '_> {
         Ok(())
     }
 
-    /// The reason of a goodbye. Two of them have a meaning for the receiver.
-    fn reason(&mut self) -> Result<()> {
-        match self.chance.int_in_range(0..=7u8)? {
+    /// A goodbye: with a code, or in words as the release before sends it. Two of its sentences
+    /// have a meaning for the receiver.
+    fn goodbye(&mut self) -> Result<()> {
+        let form = self.chance.int_in_range(0..=7u8)?;
+        self.kind(if form < 5 { 3 } else { 12 });
+        match form {
             0 => self.str(b"another connection to the same node is kept"),
             1 => self.str(b"another life of it was given its seat meanwhile"),
-            _ => self.text()?,
+            2..5 => self.text()?,
+            _ => {
+                let code = self.chance.int_in_range(0..=32)?;
+                self.kind(code);
+                // The fields, and the text.
+                self.text()?;
+                self.text()?;
+            }
         }
         Ok(())
     }

@@ -4,18 +4,15 @@
 //! A lasting state of the node is a problem, which `health` lists. What a caller causes is only
 //! counted, so that no stranger can degrade `health`.
 
-mod texts;
-
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{Instant, Metrics, Status};
+use diskeyval_proto::{CloseReason, Instant, Metrics, Status};
 
 use crate::sync::lock;
-pub(crate) use texts::{is_interrupted_handshake, is_mistake};
 
 /// The minimum time between two warnings of the same kind, so that a flood of connections does not
 /// flood the log.
@@ -87,6 +84,28 @@ impl Trouble {
                 Class::Quiet(Counter::HandshakesRefused)
             }
         }
+    }
+}
+
+/// Returns `true` if a link has ended because of a wrong configuration, a limit or a faulty peer.
+pub(crate) fn is_mistake(why: &CloseReason, reuses_addresses: bool) -> bool {
+    match why {
+        CloseReason::Goodbye(why) => is_mistake(why, reuses_addresses),
+        // Links end for these reasons while nodes come and go.
+        CloseReason::Starting
+        | CloseReason::Stopping
+        | CloseReason::Removed
+        | CloseReason::NotAMember
+        | CloseReason::Unfounded
+        | CloseReason::NotServing
+        | CloseReason::NoCluster
+        | CloseReason::Replaced
+        | CloseReason::Renewed
+        | CloseReason::Silent
+        | CloseReason::NameInUse { .. }
+        | CloseReason::Broken(_) => false,
+        CloseReason::OwnName | CloseReason::WrongPeer { .. } => !reuses_addresses,
+        _ => true,
     }
 }
 
@@ -169,8 +188,32 @@ pub(crate) use log_trouble;
 mod tests {
     use diskeyval_proto::internal::fixtures::node;
     use diskeyval_proto::internal::problems;
+    use diskeyval_proto::{Incarnation, NodeId};
 
     use super::*;
+
+    #[test]
+    fn only_mistakes_make_the_end_of_a_link_a_warning() {
+        let wanted = NodeId::new("n1").expect("a name");
+        for (why, with_fixed_members, with_discovery) in [
+            (CloseReason::Stopping, false, false),
+            (CloseReason::NotAMember, false, false),
+            (CloseReason::Renewed, false, false),
+            (CloseReason::NameInUse { holder: Incarnation(1) }, false, false),
+            (CloseReason::Broken("a certificate is only named".into()), false, false),
+            (CloseReason::WrongPeer { wanted, found: "n2".into() }, true, false),
+            (CloseReason::MembersDisagree, true, true),
+            (CloseReason::OtherStorage { on_disk: true }, true, true),
+            (CloseReason::Version { theirs: (1, 1) }, true, true),
+            (CloseReason::Tls("refused".into()), true, true),
+            (CloseReason::Other("unknown to this release".into()), true, true),
+        ] {
+            for why in [CloseReason::Goodbye(why.clone().into()), why] {
+                let levels = (is_mistake(&why, false), is_mistake(&why, true));
+                assert_eq!(levels, (with_fixed_members, with_discovery), "{why}");
+            }
+        }
+    }
 
     #[test]
     fn a_flood_of_connections_is_logged_at_intervals_with_the_total() {

@@ -109,7 +109,7 @@ impl Bootstrap {
         }
         let missing: Vec<String> = peers
             .filter(|peer| self.waits_for(peer, now))
-            .map(|peer| format!("{} ({})", peer.id, peer.trouble.unwrap_or("not reached yet")))
+            .map(|peer| format!("{} ({})", peer.id, peer.describe_trouble()))
             .collect();
         let missing = missing.join(", ");
         let needs_init = self.rule == Rule::OnInit && !is_permitted;

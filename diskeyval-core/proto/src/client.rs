@@ -12,6 +12,7 @@ mod connection;
 mod nodes;
 mod pages;
 mod questions;
+mod trouble;
 mod uplink;
 
 use alloc::collections::VecDeque;
@@ -321,7 +322,7 @@ impl ClientEngine {
     /// Ends the requests whose time is over.
     fn expire(&mut self) {
         if self.requests.has_expired() || self.questions.has_expired() {
-            let refusal = Refusal::NoQuorum { why: self.uplink.obstacles() };
+            let refusal = self.uplink.obstacles().refusal();
             self.requests.expire(&refusal);
             self.questions.expire(&refusal, &mut self.requests);
         }

@@ -211,13 +211,12 @@ impl Word {
         matches!(self.frame, Frame::Client(ClientMessage::Welcome { .. }))
     }
 
-    /// Returns `true` if a node refuses a client's write as overloaded. The wire has only the text
-    /// of that.
+    /// Returns `true` if a node refuses a client's write as overloaded.
     pub fn refuses_as_overloaded(&self) -> bool {
         matches!(
             &self.frame,
             Frame::Client(ClientMessage::Written { result: Err(Failure::Unable(why)), .. })
-                if why.starts_with("overloaded")
+                if matches!(why, crate::Refusal::Overloaded { .. })
         )
     }
 

@@ -18,6 +18,7 @@ mod client_tag;
 pub(crate) mod client_wire;
 mod clients;
 mod clones;
+mod coded;
 mod damaged;
 mod dials;
 mod frame;
@@ -25,9 +26,11 @@ mod handshake;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
 mod kinds;
 mod link;
+mod previous;
 mod probes;
 mod provisional_peers;
 mod renewal;
+mod sent_status;
 mod service;
 #[cfg(test)]
 mod tests;
@@ -37,7 +40,6 @@ pub(crate) mod wire;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -58,7 +60,7 @@ use crate::types::{
 
 use crate::fleet::replicas::Replicas;
 #[cfg(any(test, feature = "record"))]
-pub(crate) use client_tag::ClientTag;
+pub(crate) use client_tag::{ClientTag, WrittenTag};
 pub(crate) use client_wire::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan,
 };
@@ -69,10 +71,12 @@ pub(crate) use frame::FrameDecoder;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
 pub(crate) use frame::LENGTH as FRAME_LENGTH;
 use link::{Link, Phase};
+pub(crate) use previous::Release;
 use provisional_peers::KnownMembers;
 pub use service::SERVICE_MESSAGES;
 pub(crate) use service::{Complaint, Service, Urgency, WriteRejection};
 pub(crate) use views::PeerView;
+use views::Trouble;
 use wire::VERSIONS;
 pub(crate) use wire::{Frame, Hello, write_client, write_goodbye, write_ping};
 
@@ -158,9 +162,9 @@ struct Peer {
     /// The process of the last link.
     boot: Option<u128>,
     state: PeerState,
-    trouble: Option<String>,
+    trouble: Option<Trouble>,
     /// The reason why the last short-lived link ended. The same reason is not reported again.
-    reported: Option<String>,
+    reported: Option<CloseReason>,
 }
 
 impl Peer {
@@ -462,10 +466,10 @@ impl Transport {
         if is(Mutant::NeverBacksOff) {
             peer.back_off = MIN_BACK_OFF;
         }
-        let text = why.to_string();
-        let is_reported = peer.trouble.as_ref() == Some(&text);
+        let trouble = Trouble::Dial(why.clone());
+        let is_reported = peer.trouble.as_ref() == Some(&trouble);
         if peer.link.is_none() {
-            peer.trouble = Some(text);
+            peer.trouble = Some(trouble);
             // The last answer stays valid: the node may just be restarting.
             let has_answered = !matches!(peer.state, PeerState::Silence | PeerState::Refusal);
             mutate!(has_answered, ForgetsWhoIsFounded => false);
@@ -541,7 +545,7 @@ impl Transport {
         {
             wire::write_removed(&mut link.out, *by);
         }
-        wire::write_goodbye(&mut link.out, &why.to_string());
+        wire::write_goodbye(&mut link.out, &why, link.release);
         self.close_without_goodbye(conn, why);
     }
 
@@ -574,7 +578,7 @@ impl Transport {
     /// Refuses a connection without a report, because nothing is wrong with its other end.
     fn refuse_quietly(&mut self, conn: ConnId, why: CloseReason) {
         let mut out = bytes::BytesMut::new();
-        wire::write_goodbye(&mut out, &why.to_string());
+        wire::write_goodbye(&mut out, &why, Release::Previous);
         self.effects.push_back(Effect::Send { conn, bytes: out.freeze() });
         self.effects.push_back(Effect::Close { conn, why });
     }
@@ -633,8 +637,8 @@ impl Transport {
             peer.link = None;
             self.metrics.links_down += 1;
             let is_broken = match &why {
-                CloseReason::Broken(_) => true,
-                CloseReason::Goodbye(text) => *text == CloseReason::Stopping.to_string(),
+                CloseReason::Broken(_) | CloseReason::Tls(_) => true,
+                CloseReason::Goodbye(why) => **why == CloseReason::Stopping,
                 _ => false,
             };
             self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
@@ -662,11 +666,10 @@ impl Transport {
         self.set_trouble(&who, &why);
         if let Some(peer) = self.peers.get_mut(&who) {
             // A peer that fails in the same way at each dial would fill the log.
-            let text = why.to_string();
-            if peer.reported.as_ref() == Some(&text) {
+            if peer.reported.as_ref() == Some(&why) {
                 return;
             }
-            peer.reported = Some(text);
+            peer.reported = Some(why.clone());
         }
         self.event(Event::LinkDown { peer: Identity::Node(who), why });
     }
@@ -774,7 +777,7 @@ impl Transport {
     /// no trouble.
     fn set_trouble(&mut self, id: &NodeId, why: &CloseReason) {
         if let Some(peer) = self.peers.get_mut(id).filter(|peer| peer.link.is_none()) {
-            peer.trouble = Some(why.to_string());
+            peer.trouble = Some(Trouble::Closed(why.clone()));
         }
     }
 }

@@ -77,9 +77,7 @@ pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberRole, MemberStatus, Metrics, RaftRole,
     Standing, Status,
 };
-#[cfg(any(test, feature = "record"))]
-pub(crate) use stored_status::StoredRole;
-pub(crate) use stored_status::{ReplicaDetails, StatusSupplement, StoredStatus};
+pub(crate) use stored_status::{StoredPart, StoredRole, StoredStanding, StoredStatus};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
 pub(crate) use update::PreviousEnd;

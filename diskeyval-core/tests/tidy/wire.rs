@@ -9,7 +9,8 @@ use super::code::is_word;
 pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Address.host", "where a member is"),
     ("Describe", "only shown in the status, beside the id from the certificate"),
-    ("Goodbye.reason", "for people"),
+    ("Coded.text", "for people"),
+    ("PreviousGoodbye", "why the sender closes the connection"),
     ("Hello.address", "where the sender is: a hint for dialling"),
     ("Hello.cluster_name", "which cluster is meant"),
     ("Hello.incarnation", "which life of the node that the certificate names"),
@@ -31,14 +32,12 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Member.address", "where it is"),
     ("OutOfMemory.member", "whose quota has refused a write, for people"),
     ("Promote.node", "whom to promote"),
-    ("Refused", "for people"),
     ("Remove.node", "whom to remove"),
     ("Seatless", "the same: who has no seat"),
     ("Stranger", "the same: who is no member"),
     ("Told", "the same: who was told to stand for election"),
     ("TooNew.why", "for people"),
     ("Transfer.to", "who is to lead"),
-    ("Unable", "for people"),
     ("NotReconfigured.detail", "for people"),
     ("UnderWay", "the same: to whom it is being handed over already"),
     ("Unlinked", "the same: to whom there is no link"),
@@ -91,9 +90,15 @@ pub(crate) fn names_on_the_wire<'s>(
     let (mut open, mut known) = (vec!["Head".to_owned()], BTreeSet::new());
     while let Some(of) = open.pop() {
         // These are only shown to people.
-        let is_shown =
-            ["NodeStatus", "StatusSupplement", "ReplicaDetails", "Description", "Roster"]
-                .contains(&&*of);
+        let is_shown = [
+            "NodeStatus",
+            "StatusSupplement",
+            "ReplicaDetails",
+            "Description",
+            "Roster",
+            "Refusal",
+        ]
+        .contains(&&*of);
         if !known.insert(of.clone()) || of == "NodeId" || is_shown {
             continue;
         }

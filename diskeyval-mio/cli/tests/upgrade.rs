@@ -4,6 +4,8 @@
 #![cfg(unix)]
 
 mod common;
+#[path = "upgrade/reasons.rs"]
+mod reasons;
 
 use std::path::Path;
 use std::process::Command;

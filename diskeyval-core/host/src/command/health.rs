@@ -124,8 +124,6 @@ pub(crate) async fn health(
     let verdict = match (status().await.map(|status| Verdict::of(&status)), obstacle) {
         (Ok(verdict), None) => verdict.line(),
         (Ok(verdict), Some(error)) => verdict.line_after(&why(error)),
-        // The node serves, and refuses to tell this client more.
-        (Err(error), None) if is_client && !error.is_retryable() => error.to_string(),
         (Err(error), _) => format!("{UNHEALTHY}: {}", why(error)),
     };
     text::one_line(&verdict)

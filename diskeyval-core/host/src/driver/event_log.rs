@@ -9,7 +9,7 @@ use diskeyval_proto::{CloseReason, DialError, Event, FileName, Instant, NodeId, 
 
 use super::problem_log::ProblemLog;
 use crate::log::{self, debug, error, info, warn};
-use crate::troubles::{is_interrupted_handshake, is_mistake};
+use crate::troubles::is_mistake;
 
 /// So many hosts are remembered.
 const MAX_HOSTS: usize = 1024;
@@ -108,7 +108,7 @@ impl EventLog {
                 }
                 self.unreachable.retain(|(other, _)| other != peer);
                 self.unreachable.push((peer.clone(), why.clone()));
-                if matches!(why, DialError::Tls(why) if !is_interrupted_handshake(why)) {
+                if matches!(why, DialError::Tls(_) | DialError::Handshake(_)) {
                     warn!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
                 } else {
                     info!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
@@ -183,12 +183,8 @@ impl EventLog {
 /// Returns `true` if an event shows that nodes start, stop, join or leave as intended.
 fn is_orderly_change(event: &Event) -> bool {
     if let Event::LinkDown { why, .. } = event {
-        let is_reason = |reason: &CloseReason| {
-            why == reason || *why == CloseReason::Goodbye(reason.to_string())
-        };
-        return [CloseReason::Starting, CloseReason::Stopping, CloseReason::Removed]
-            .iter()
-            .any(is_reason);
+        let why = if let CloseReason::Goodbye(theirs) = why { theirs } else { why };
+        return matches!(why, CloseReason::Starting | CloseReason::Stopping | CloseReason::Removed);
     }
     match event {
         Event::Decision { what, .. } => !what.starts_with(diskeyval_proto::internal::STEPS_DOWN),

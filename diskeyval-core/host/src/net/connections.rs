@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::{BuildIdHasher, client_certificates};
-use diskeyval_proto::tls::{self, ChainEnd, Policy};
+use diskeyval_proto::tls::{ChainEnd, Policy};
 use diskeyval_proto::{
     CertificateStatus, Certificates, CloseReason, ConnId, DialError, Input, Instant, Limits,
     Metrics, NodeId, Origin,
@@ -177,7 +177,7 @@ impl Connections {
                     if let Err(error) =
                         policy.check_peer(Some(certificates), *origin != Origin::Accepted)
                     {
-                        let why = CloseReason::Broken(tls::explain(&error));
+                        let why = CloseReason::from(&error);
                         self.close(io, conn, &why);
                         self.inputs.push(Input::Closed { conn, why });
                     }
@@ -264,11 +264,11 @@ impl Connections {
     fn open(&mut self, io: &mut dyn Io, conn: ConnId, peer: Result<Peer, rustls::Error>) {
         let Connection { origin, remote, stage, .. } = &self.table[&conn];
         let refusal = match (peer, stage) {
-            (Err(error), _) => tls::explain(&error),
+            (Err(error), _) => DialError::from(&error),
             (
                 Ok(Peer { who: Identity::Client(_), .. }),
                 Stage::Handshake { refusal_of_clients: Some(why), .. },
-            ) => why.clone(),
+            ) => DialError::Other(why.clone()),
             (Ok(peer), _) => {
                 let (who, end) =
                     (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
@@ -303,24 +303,26 @@ impl Connections {
             Stage::Handshake { has_begun: false, .. } if tls_error.is_none() => {}
             Stage::Handshake { .. } => {
                 let why = match (tls_error, socket_error) {
-                    (Some(error), _) => tls::explain(error),
-                    (None, Some(error)) => {
-                        format!("the connection broke during the handshake: {error}")
+                    (Some(error), _) => DialError::from(error),
+                    (None, Some(error)) => DialError::Interrupted(format!(
+                        "the connection broke during the handshake: {error}"
+                    )),
+                    (None, None) => {
+                        DialError::Interrupted("the other end hung up during the handshake".into())
                     }
-                    (None, None) => "the other end hung up during the handshake".into(),
                 };
                 self.refuse(conn, why);
             }
             Stage::Open(_) => {
                 let why = match (tls_error, socket_error) {
-                    (Some(error), _) => tls::explain(error),
-                    (None, Some(error)) => error.to_string(),
+                    (Some(error), _) => CloseReason::from(error),
+                    (None, Some(error)) => CloseReason::Broken(error.to_string()),
                     (None, None) if error.is_some() => {
-                        "the other end is gone without a word".into()
+                        CloseReason::Broken("the other end is gone without a word".into())
                     }
-                    (None, None) => "the other end closed it".into(),
+                    (None, None) => CloseReason::Broken("the other end closed it".into()),
                 };
-                self.inputs.push(Input::Closed { conn, why: CloseReason::Broken(why) });
+                self.inputs.push(Input::Closed { conn, why });
             }
             Stage::Closing => return,
         }
@@ -328,12 +330,10 @@ impl Connections {
     }
 
     /// Reports a failed handshake: to the engine that has dialled, or to the log.
-    fn refuse(&mut self, conn: ConnId, why: String) {
+    fn refuse(&mut self, conn: ConnId, why: DialError) {
         let connection = &self.table[&conn];
         match (connection.origin, connection.remote) {
-            (Origin::Dialled(dial), _) => {
-                self.inputs.push(Input::DialFailed { dial, why: DialError::Tls(why) })
-            }
+            (Origin::Dialled(dial), _) => self.inputs.push(Input::DialFailed { dial, why }),
             (Origin::Accepted, Some(remote)) => self.admission.counters.refused(remote.ip(), why),
             (Origin::Accepted, None) => {}
         }

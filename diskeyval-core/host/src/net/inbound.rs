@@ -5,11 +5,11 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use diskeyval_proto::{Limits, Metrics, NodeId};
+use diskeyval_proto::{DialError, Limits, Metrics, NodeId};
 
 use crate::clock::Clock;
 use crate::error::io_error_text;
-use crate::troubles::{Trouble, Troubles, is_interrupted_handshake, log_trouble};
+use crate::troubles::{Trouble, Troubles, log_trouble};
 
 /// Counters of inbound connections.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub struct InboundConnections {
     accepted: u64,
     troubles: Troubles,
     /// The last logged refusal: the log does not repeat it.
-    last_refused: Option<(IpAddr, String)>,
+    last_refused: Option<(IpAddr, DialError)>,
 }
 
 impl InboundConnections {
@@ -95,17 +95,19 @@ impl InboundConnections {
     ///
     /// Do not call this for a connection that ends before its TLS hello, without a TLS error: load
     /// balancers check a port in that way.
-    pub fn refused(&mut self, from: IpAddr, why: String) {
-        let is_repeated =
-            self.last_refused.as_ref().is_some_and(|(last, text)| *last == from && *text == why);
-        let others = self.count(if is_interrupted_handshake(&why) {
+    pub fn refused(&mut self, from: IpAddr, why: DialError) {
+        let is_repeated = self
+            .last_refused
+            .as_ref()
+            .is_some_and(|(last, reason)| *last == from && *reason == why);
+        let others = self.count(if matches!(why, DialError::Interrupted(_)) {
             Trouble::HandshakeInterrupted
         } else if is_repeated {
             Trouble::HandshakeRefusedAgain
         } else {
             Trouble::HandshakeRefused
         });
-        log_trouble!(others, [node = %self.node, %from, why], "a connection was refused");
+        log_trouble!(others, [node = %self.node, %from, %why], "a connection was refused");
         if others.is_some() {
             self.last_refused = Some((from, why));
         }

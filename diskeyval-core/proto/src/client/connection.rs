@@ -1,16 +1,16 @@
 //! The connection of a client to the node that serves it.
 
 use alloc::boxed::Box;
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
+use super::trouble::Trouble;
 use crate::config::MAX_FRAME;
 use crate::io::Effect;
-use crate::transport::client_wire::{CLIENT_VERSIONS, ClientMessage};
-use crate::transport::{Frame, FrameDecoder, write_client, write_goodbye, write_ping};
+use crate::transport::client_wire::ClientMessage;
+use crate::transport::{Frame, FrameDecoder, Release, write_client, write_goodbye, write_ping};
 use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, Member, NodeId};
 
 /// Without a word of the node for this long, it is asked for one; and after the longer time it is
@@ -50,10 +50,10 @@ pub(super) struct Open {
     pub(super) conn: ConnId,
     pub(super) node: NodeId,
     pub(super) address: Address,
-    /// The version of the messages. Until the welcome, it is the lowest one.
-    pub(super) version: u16,
+    /// What the node understands, as far as its welcome has shown.
+    pub(super) release: Release,
     /// What the node cannot do now.
-    pub(super) trouble: Option<String>,
+    pub(super) trouble: Option<Trouble>,
     /// The welcome of a node of another cluster, until that node has told its revision.
     pub(super) welcome: Option<Welcome>,
     decoder: FrameDecoder,
@@ -116,7 +116,7 @@ impl Open {
             conn,
             node,
             address,
-            version: CLIENT_VERSIONS.0,
+            release: Release::Previous,
             trouble: None,
             welcome: None,
             decoder: FrameDecoder::new(MAX_FRAME),
@@ -227,7 +227,7 @@ impl Open {
             return match Frame::parse(&body) {
                 Ok(Frame::Client(message)) => Ok(Some(message)),
                 Ok(Frame::Ping) => continue,
-                Ok(Frame::Goodbye { reason }) => Err(CloseReason::Goodbye(reason)),
+                Ok(Frame::Goodbye { reason }) => Err(CloseReason::Goodbye(reason.into())),
                 Ok(_) => Err(CloseReason::OutOfPlace),
                 Err(_) => Err(CloseReason::Malformed),
             };
@@ -243,7 +243,7 @@ impl Open {
 
     /// Says goodbye.
     pub(super) fn close(&mut self, why: CloseReason) -> [Effect; 2] {
-        write_goodbye(&mut self.out, &why.to_string());
+        write_goodbye(&mut self.out, &why, self.release);
         let bytes = self.out.split().freeze();
         [Effect::Send { conn: self.conn, bytes }, Effect::Close { conn: self.conn, why }]
     }

@@ -5,18 +5,17 @@
 //! many attempts at once: it is a name of several nodes.
 
 use alloc::boxed::Box;
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
 use super::connection::Open;
+use super::trouble::{Obstacles, Trouble};
 use crate::io::Effect;
 use crate::mutants::mutate;
 use crate::prng::Prng;
 use crate::small::SmallSort;
-use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId, Refusal};
+use crate::types::{Address, CloseReason, ConnId, DialId, Instant, Member, NodeId};
 
 /// The time to connect to a node, with the TLS handshake. It has as long again to say welcome.
 const DIAL_WITHIN: Duration = Duration::from_secs(2);
@@ -60,7 +59,7 @@ struct Known {
     /// The number of the last dial.
     dialled: u64,
     /// What was wrong with the node, and when.
-    trouble: Option<(Instant, String)>,
+    trouble: Option<(Instant, Trouble)>,
 }
 
 /// An attempt to connect to a node.
@@ -241,7 +240,13 @@ impl Nodes {
     }
 
     /// A dial has failed.
-    pub(super) fn dial_failed(&mut self, dial: DialId, why: String, now: Instant, prng: &mut Prng) {
+    pub(super) fn dial_failed(
+        &mut self,
+        dial: DialId,
+        why: Trouble,
+        now: Instant,
+        prng: &mut Prng,
+    ) {
         if let Some(place) = self.attempts.iter().position(|attempt| attempt.dial == dial) {
             let attempt = self.attempts.remove(place);
             self.failed(&attempt.address, why, now, prng);
@@ -252,7 +257,7 @@ impl Nodes {
     pub(super) fn attempt_failed(
         &mut self,
         conn: ConnId,
-        why: String,
+        why: Trouble,
         now: Instant,
         prng: &mut Prng,
     ) {
@@ -262,7 +267,13 @@ impl Nodes {
     }
 
     /// A node cannot be used. The next one is dialled at once, or after a pause if all have failed.
-    pub(super) fn failed(&mut self, address: &Address, why: String, now: Instant, prng: &mut Prng) {
+    pub(super) fn failed(
+        &mut self,
+        address: &Address,
+        why: Trouble,
+        now: Instant,
+        prng: &mut Prng,
+    ) {
         self.known_at(address).for_each(|known| known.trouble = Some((now, why.clone())));
         self.failures += 1;
         self.dial_at = now + self.pause().map_or(Duration::ZERO, |pause| prng.once_to_twice(pause));
@@ -277,29 +288,19 @@ impl Nodes {
 
     /// Says why there is no progress. `present` is the node that serves the client, and what it
     /// cannot do.
-    pub(super) fn obstacles(&self, now: Instant, present: Option<(&Address, &str)>) -> String {
-        let reasons = self.known.iter().filter_map(|Known { address, trouble, .. }| {
+    pub(super) fn obstacles<'n>(
+        &'n self,
+        now: Instant,
+        present: Option<(&Address, &'n Trouble)>,
+    ) -> Obstacles<'n> {
+        let troubles = self.known.iter().map(|Known { address, trouble, .. }| {
             let recent =
-                trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| &why[..]);
+                trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| why);
             let is_tried = self.attempts.iter().any(|attempt| attempt.address == *address);
             let present = present.filter(|(present, _)| *present == address).map(|(_, why)| why);
-            Some(format!(
-                "{address}: {}",
-                present.or(recent).or(is_tried.then_some("no answer yet"))?
-            ))
+            (address, present.or(recent).or(is_tried.then_some(&Trouble::NoAnswerYet)))
         });
-        // Reasons of TLS and of the other end arrive as text.
-        let says = |why: &str, reason: CloseReason| why.contains(&format!("{reason}"));
-        let (refusals, others): (Vec<String>, Vec<String>) = reasons
-            .partition(|why| why.contains(" end refuses ") || says(why, CloseReason::NotANode));
-        let is_let_in =
-            present.is_some() || others.iter().any(|why| says(why, CloseReason::NotServing));
-        let first = if refusals.is_empty() || is_let_in {
-            "no node has answered in time"
-        } else {
-            Refusal::NO_ACCESS
-        };
-        [first.into()].into_iter().chain(refusals).chain(others).collect::<Vec<String>>().join("; ")
+        Obstacles(troubles.collect())
     }
 
     /// Returns the bytes to send now.
@@ -311,7 +312,13 @@ impl Nodes {
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
+    use alloc::string::{String, ToString};
+
     use super::*;
+    use crate::types::{DialError, Refusal};
+
+    const REFUSED: Trouble = Trouble::Dial(DialError::Refused);
 
     fn address(host: &str) -> Address {
         Address::new(host, 1).expect("an address")
@@ -355,15 +362,17 @@ mod tests {
     fn an_error_names_the_reasons_of_now() {
         let mut prng = Prng::new(crate::prng::Seed::from_u64(1));
         let mut nodes = Nodes::new(["a", "b"].map(address).into());
-        nodes.failed(&address("a"), "connection refused".into(), Instant::ZERO, &mut prng);
+        nodes.failed(&address("a"), REFUSED, Instant::ZERO, &mut prng);
         let at = |seconds| Instant::ZERO + Duration::from_secs(seconds);
+        let unable =
+            Trouble::Unable(Refusal::ByNode { why: "no leader".into(), is_temporary: true });
         assert_eq!(
-            nodes.obstacles(at(1), Some((&address("b"), "no leader"))),
+            nodes.obstacles(at(1), Some((&address("b"), &unable))).to_string(),
             "no node has answered in time; a:1: connection refused; b:1: no leader"
         );
         assert!(nodes.dial(at(60), &mut prng).is_some() && nodes.dial(at(61), &mut prng).is_some());
         assert_eq!(
-            nodes.obstacles(at(61), None),
+            nodes.obstacles(at(61), None).to_string(),
             "no node has answered in time; a:1: no answer yet; b:1: no answer yet"
         );
     }
@@ -377,7 +386,7 @@ mod tests {
         assert_eq!(nodes.deadline(), Some(now + HEAD_START));
         assert!(nodes.dial(now + HEAD_START, &mut prng).is_some());
         assert_eq!(nodes.deadline(), None, "the driver reports the end of both dials");
-        nodes.dial_failed(DialId(1), "refused".into(), now + HEAD_START, &mut prng);
+        nodes.dial_failed(DialId(1), REFUSED, now + HEAD_START, &mut prng);
         assert!(
             nodes
                 .dial(now + HEAD_START, &mut prng)
@@ -393,7 +402,7 @@ mod tests {
             (0..9).filter_map(|nth| nodes.dial(Instant::ZERO + HEAD_START * nth, &mut prng));
         assert_eq!(dials.count(), 3);
         assert_eq!(
-            nodes.obstacles(Instant::ZERO, None),
+            nodes.obstacles(Instant::ZERO, None).to_string(),
             "no node has answered in time; app:1: no answer yet"
         );
     }

@@ -530,10 +530,10 @@ impl Questions {
                 let why = "the answer of the node does not fit the question".into();
                 Break(failed(Refusal::ByNode { why, is_temporary: false }.into()))
             }),
-            Err(Failure::Refused(..)) if what.begins_again() => Continue(what),
-            Err(Failure::Refused(why, is_temporary)) => {
+            Err(Failure::Refused(_)) if what.begins_again() => Continue(what),
+            Err(Failure::Refused(why)) => {
                 requests.metrics.read_barriers_failed += u64::from(what.needs_quorum());
-                Break(failed(Refusal::ByNode { why, is_temporary }.into()))
+                Break(failed(why.into()))
             }
             Err(Failure::Unknown | Failure::Unable(_)) => {
                 self.put(number, Question { ticket, deadline, held_since, what });

@@ -493,10 +493,32 @@ fn a_client_does_only_what_it_is_allowed_to() {
     assert_eq!(cluster.get("k"), None);
     let error = cluster.batch(Op::set("k", "a")).expect_err("it may not");
     assert!(error.to_string().contains("may not write here") && !error.is_retryable(), "{error}");
+    core::assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
 
     let mut cluster = Cluster::new("web", &[access("other")]);
     let error = cluster.batch(Op::set("k", "a")).expect_err("it may nothing");
-    assert!(error.to_string().contains("--allow-client"), "{error}");
+    assert!(error.to_string().contains("--allow-client") && !error.is_retryable(), "{error}");
+    core::assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
+
+    // A node that is down may have other rules when it returns.
+    cluster.world.nodes[0].engine = None;
+    let error = cluster.batch(Op::set("k", "a")).expect_err("no node lets it in");
+    assert!(error.to_string().contains("--allow-client") && error.is_retryable(), "{error}");
+}
+
+#[test]
+fn a_node_of_the_release_before_refuses_in_words() {
+    let mut cluster = Cluster::new("web", &["web=app/".parse().expect("good")]);
+    cluster.is_old[2] = true;
+    cluster.restart(2, 20);
+    cluster.run(Duration::from_secs(5));
+    let mut refusal = |is_at_old_node| {
+        cluster.connect_to(|node| (node == 2) == is_at_old_node);
+        core::assert_matches!(cluster.answer(Request::Status), Answer::Status(_));
+        cluster.batch(Op::set("k", "a")).expect_err("it may not")
+    };
+    let Error::Refused(Refusal::AccessDenied { why }) = refusal(false) else { panic!() };
+    assert_eq!(refusal(true), Refusal::ByNode { why, is_temporary: false }.into());
 }
 
 #[test]

@@ -7,7 +7,6 @@
 //!    another session: if its session ends before there is an answer, its outcome is unknown.
 
 use alloc::collections::VecDeque;
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -15,14 +14,14 @@ use core::time::Duration;
 use super::PAUSE;
 use super::connection::{Connection, Expectation, Open};
 use super::nodes::Nodes;
+use super::trouble::{Obstacles, Trouble};
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Input, Origin};
 use crate::kv::Decision;
 use crate::mutants::mutate;
 use crate::prng::Prng;
 use crate::requests::{PendingRequests, Route};
-use crate::transport::client_wire::Rejection;
-use crate::transport::{ClientMessage, Failure, WriteRejection};
+use crate::transport::{ClientMessage, Failure, Release, WriteRejection};
 use crate::types::{
     Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, Instant, LeaseId, Member,
     NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, millis,
@@ -63,10 +62,6 @@ pub(super) struct OpenSession {
     /// in it before it is renewed.
     valid_until: Instant,
 }
-
-/// This takes the place of an observer's goodbye, which reads like that of a member that would let
-/// the client in.
-const IS_OBSERVER: &str = "it is an observer, and sends clients to the members";
 
 impl Uplink {
     /// Creates an uplink whose dials have numbers above `dials`.
@@ -163,9 +158,9 @@ impl Uplink {
     }
 
     /// Says why there is no progress.
-    pub(crate) fn obstacles(&self) -> String {
+    pub(crate) fn obstacles(&self) -> Obstacles<'_> {
         let present = match &self.connection {
-            Connection::Open(open) => open.trouble.as_deref().map(|why| (&open.address, why)),
+            Connection::Open(open) => open.trouble.as_ref().map(|why| (&open.address, why)),
             Connection::None => None,
         };
         self.nodes.obstacles(self.now, present)
@@ -178,9 +173,9 @@ impl Uplink {
     }
 
     /// Notes what the node cannot do.
-    fn note(&mut self, why: String) {
+    fn note(&mut self, why: Refusal) {
         if let Connection::Open(open) = &mut self.connection {
-            open.trouble = Some(why);
+            open.trouble = Some(Trouble::Unable(why));
         }
     }
 
@@ -232,7 +227,7 @@ impl Uplink {
                 self.nodes
                     .open(conn)
                     .into_iter()
-                    .for_each(|open| open.trouble = Some(IS_OBSERVER.into()));
+                    .for_each(|open| open.trouble = Some(Trouble::IsObserver));
                 self.nodes.learn(members);
             }
             _ if !self.is_up(conn) => return Err(CloseReason::OutOfPlace),
@@ -248,18 +243,11 @@ impl Uplink {
                     requests,
                 );
             }
-            ClientMessage::OutOfMemory { seq, attempt, used, quota, member } => {
-                requests.refused_with(
-                    seq,
-                    attempt,
-                    Some(Refusal::OutOfMemory { used, quota, member }),
-                );
+            ClientMessage::PreviousOutOfMemory(message) => {
+                return self.receive(conn, message.into_written(), requests);
             }
-            ClientMessage::Rejected { seq, attempt, why: Rejection::AsLeader(why) } => {
-                requests.refused(seq, attempt, why)
-            }
-            ClientMessage::Rejected { seq, attempt, why: Rejection::NotYet(why) } => {
-                requests.refused_with(seq, attempt, Some(Refusal::NotYet { why }));
+            ClientMessage::PreviousRejected(message) => {
+                return self.receive(conn, message.into_written(requests.log_limit()), requests);
             }
             _ => return Err(CloseReason::OutOfPlace),
         }
@@ -271,7 +259,7 @@ impl Uplink {
         match answer {
             Ok(_) => self.record_progress(),
             Err(Failure::Unable(why)) => self.note(why.clone()),
-            Err(Failure::Unknown | Failure::Refused(..)) => {}
+            Err(Failure::Unknown | Failure::Refused(_)) => {}
         }
         self.seen = self.seen.max(applied);
     }
@@ -287,7 +275,7 @@ impl Uplink {
         let Some(mut open) = self.nodes.succeeded(conn) else { return };
         self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
         self.nodes.learn(members);
-        open.version = version;
+        open.release = Release::of_client(version);
         self.connections += 1;
         let node = open.node.clone();
         self.connection = Connection::Open(open);
@@ -327,8 +315,8 @@ impl Uplink {
                 self.note(why);
                 requests.refused_with(seq, attempt, None);
             }
-            Err(Failure::Refused(why, is_temporary)) => {
-                requests.refused_with(seq, attempt, Some(Refusal::ByNode { why, is_temporary }));
+            Err(Failure::Refused(why)) => {
+                requests.refused_with(seq, attempt, Some(why));
             }
         }
     }
@@ -361,9 +349,7 @@ impl Uplink {
                 self.note(why);
                 requests.session_rejected(WriteRejection::NotLeader);
             }
-            Err(Failure::Refused(why, is_temporary)) => {
-                requests.session_refused(&Refusal::ByNode { why, is_temporary });
-            }
+            Err(Failure::Refused(why)) => requests.session_refused(&why),
         }
     }
 
@@ -436,14 +422,14 @@ impl Uplink {
         match input {
             Input::Opened { conn, who, origin } => self.opened(conn, who, origin, hello()),
             Input::DialFailed { dial, why } => {
-                self.nodes.dial_failed(dial, why.to_string(), now, &mut self.prng)
+                self.nodes.dial_failed(dial, Trouble::Dial(why), now, &mut self.prng)
             }
             Input::Received { conn, bytes } => {
                 self.open_connection(conn)?.received(bytes, now);
                 return Some(conn);
             }
             Input::Drained { conn, bytes } => self.open_connection(conn)?.drained(bytes),
-            Input::Closed { conn, why } => self.find_another(conn, why.to_string(), requests),
+            Input::Closed { conn, why } => self.find_another(conn, Trouble::Closed(why), requests),
             _ => {}
         }
         None
@@ -483,14 +469,14 @@ impl Uplink {
         requests: &mut PendingRequests,
     ) {
         let Some(open) = self.open_connection(conn) else { return };
-        let text = describe_close(&why, open.trouble.as_deref());
+        let trouble = Trouble::of_close(why.clone(), open.trouble.as_ref());
         let closing = open.close(why);
         self.effects.extend(closing);
-        self.find_another(conn, text, requests);
+        self.find_another(conn, trouble, requests);
     }
 
     /// A connection has ended. What was sent over it is in doubt, and is sent to the next node.
-    fn find_another(&mut self, conn: ConnId, why: String, requests: &mut PendingRequests) {
+    fn find_another(&mut self, conn: ConnId, why: Trouble, requests: &mut PendingRequests) {
         if self.connection.open(conn).is_none() {
             return self.nodes.attempt_failed(conn, why, self.now, &mut self.prng);
         }
@@ -498,7 +484,7 @@ impl Uplink {
             requests.set_route(None);
             self.nodes.dial_last(&open.node, &open.address);
             self.nodes.failed(&open.address, why.clone(), self.now, &mut self.prng);
-            self.report_link_down(open.node, CloseReason::Broken(why));
+            self.report_link_down(open.node, why.into_close_reason());
         }
     }
 
@@ -531,29 +517,5 @@ impl Uplink {
             self.effects.extend(open.flush());
         }
         self.effects.extend(self.nodes.flush());
-    }
-}
-
-/// Says why a connection ends, for the errors of calls. `trouble` is what the node last could not
-/// do.
-fn describe_close(why: &CloseReason, trouble: Option<&str>) -> String {
-    match (why, trouble) {
-        (CloseReason::Goodbye(why), _) => why.clone(),
-        // This client leaves a node that answers, but does not serve it. That node may well have a
-        // leader.
-        (CloseReason::NotServing, Some(trouble)) => trouble.into(),
-        (why, _) => why.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_that_was_overloaded_is_not_said_to_lack_a_leader() {
-        assert_eq!(describe_close(&CloseReason::NotServing, Some("overloaded")), "overloaded");
-        assert!(describe_close(&CloseReason::NotServing, None).contains("knows no leader"));
-        assert!(describe_close(&CloseReason::Silent, Some("overloaded")).contains("silent"));
     }
 }

@@ -12,7 +12,7 @@ mod sessions;
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -23,10 +23,9 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::mutate;
 use crate::requests::{PendingRequests, Watches};
-use crate::transport::client_wire::{MAX_PAGES_BY_STAGE, Rejection};
+use crate::transport::client_wire::MAX_PAGES_BY_STAGE;
 use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport,
-    WriteRejection,
 };
 use crate::types::{
     Asker, Begun, Caller, Callers, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry,
@@ -199,7 +198,7 @@ impl Clients {
     fn check_count(&self, conn: ConnId, is_watch: bool) -> Result<(), Failure> {
         let (most, what) = MAX_PENDING[usize::from(is_watch)];
         if self.counts.get(&conn).is_some_and(|counts| counts.all[usize::from(is_watch)] >= most) {
-            return Err(Failure::Unable(format!("{most} {what} of the client are under way")));
+            return Err(unable(format!("{most} {what} of the client are under way")));
         }
         Ok(())
     }
@@ -208,7 +207,7 @@ impl Clients {
     fn check_pages(&self, conn: ConnId, stage: ScanStage) -> Result<(), Failure> {
         let most = MAX_PAGES_BY_STAGE[stage as usize];
         if self.counts.get(&conn).is_some_and(|counts| counts.pages[stage as usize] >= most) {
-            return Err(Failure::Unable(format!("the client waits for {most} pages of scans")));
+            return Err(unable(format!("the client waits for {most} pages of scans")));
         }
         Ok(())
     }
@@ -225,12 +224,12 @@ impl Clients {
             return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
         }
         for key in keys {
-            server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
+            server.check_reads(conn, &KeyRange::one(key.clone())).map_err(Failure::Refused)?;
         }
         ranges
             .iter()
             .try_for_each(|query| server.check_reads(conn, &query.range))
-            .map_err(forbidden)
+            .map_err(Failure::Refused)
     }
 
     /// Returns an error if this client may not make this write, or not now.
@@ -241,7 +240,7 @@ impl Clients {
         number: &ClientNumber,
         server: &Server<'_>,
     ) -> Result<(), Failure> {
-        server.check_writes(conn, operations).map_err(forbidden)?;
+        server.check_writes(conn, operations).map_err(Failure::Refused)?;
         self.check_count(conn, false)?;
         // The oldest pending write of a client releases all results before it, so it needs no room.
         let is_oldest = number.seq <= number.floor;
@@ -346,13 +345,13 @@ impl Clients {
             | ClientMessage::Session(_)
             | ClientMessage::Written { .. }
             | ClientMessage::ReadBack { .. }
-            | ClientMessage::OutOfMemory { .. }
+            | ClientMessage::PreviousOutOfMemory(_)
             | ClientMessage::Members(_)
             | ClientMessage::Observe { .. }
             | ClientMessage::Entries { .. }
             | ClientMessage::State { .. }
             | ClientMessage::LedBy { .. }
-            | ClientMessage::Rejected { .. }
+            | ClientMessage::PreviousRejected(_)
             | ClientMessage::Describe(_)
             | ClientMessage::Answer { .. } => {
                 server.transport.close_client(conn, CloseReason::OutOfPlace)
@@ -400,13 +399,13 @@ impl Clients {
             }
             ClientQuestion::Get { key, read } => {
                 let read = server.read_mode(read.into(), seen);
-                server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
+                server.check_reads(conn, &KeyRange::one(key.clone())).map_err(Failure::Refused)?;
                 Request::Get { key, read }
             }
             ClientQuestion::Scan { scan, read } => {
                 let read = server.read_mode(read.into(), seen);
                 let scan = Scan::from(scan);
-                server.check_reads(conn, scan.range()).map_err(forbidden)?;
+                server.check_reads(conn, scan.range()).map_err(Failure::Refused)?;
                 Request::Scan { scan: Box::new(scan), read }
             }
             ClientQuestion::NextPage(number) => {
@@ -416,7 +415,7 @@ impl Clients {
             }
             ClientQuestion::Watch { range, after } => {
                 let range = KeyRange::from(range);
-                server.check_reads(conn, &range).map_err(forbidden)?;
+                server.check_reads(conn, &range).map_err(Failure::Refused)?;
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
             ClientQuestion::Status => Request::Status,
@@ -457,21 +456,7 @@ impl Clients {
                     self.tally(conn, server, |tally| tally.refusals += 1);
                 }
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
-                if let Err(error) = &result
-                    && let Some(why) = rejection(error)
-                    && (server.transport.clients.is_observer(conn)
-                        || matches!(why, Rejection::NotYet(_)))
-                {
-                    server
-                        .transport
-                        .clients
-                        .answer(conn, ClientMessage::Rejected { seq, attempt, why });
-                    return;
-                }
                 let message = match (result, value) {
-                    (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _) => {
-                        ClientMessage::OutOfMemory { seq, attempt, used, quota, member }
-                    }
                     (Ok(result), Some(value)) if server.transport.clients.takes_values(conn) => {
                         ClientMessage::ReadBack { seq, attempt, result, value }
                     }
@@ -513,9 +498,7 @@ impl Clients {
                 let page = *page.map_err(|error| failure(&error))?;
                 let next = page.next.map(|scan| self.scans.keep(conn, stage, scan, server.now));
                 let next = next.transpose().map_err(|NoRoom| {
-                    Failure::Unable(
-                        "the client reads too many ranges of several pages at once".into(),
-                    )
+                    unable("the client reads too many ranges of several pages at once")
                 })?;
                 let pairs: Vec<_> =
                     page.pairs.into_iter().map(|(key, found)| (key, found.into())).collect();
@@ -586,25 +569,13 @@ impl Server<'_> {
     }
 }
 
-/// Returns the failure for a request that the client's permissions do not allow. A retry does not
-/// help.
-fn forbidden(why: String) -> Failure {
-    Failure::Refused(why, false)
+/// Returns the failure for a request that has to wait for a limit of one client.
+fn unable(why: impl Into<String>) -> Failure {
+    Failure::Unable(Refusal::ByNode { why: why.into(), is_temporary: true })
 }
 
 fn unread_answers() -> Failure {
-    Failure::Unable("the client has not read earlier answers".into())
-}
-
-/// Returns the refusals that programs tell apart.
-fn rejection(error: &Error) -> Option<Rejection> {
-    let Error::Refused(refusal) = error else { return None };
-    Some(match refusal {
-        Refusal::NotYet { why } => Rejection::NotYet(why.clone()),
-        Refusal::DiskFull | Refusal::NoRoom { .. } => Rejection::AsLeader(WriteRejection::DiskFull),
-        Refusal::LogFull { .. } => Rejection::AsLeader(WriteRejection::LogFull),
-        _ => return None,
-    })
+    unable("the client has not read earlier answers")
 }
 
 /// Converts an error for a client.
@@ -617,12 +588,11 @@ fn failure(error: &Error) -> Failure {
         Refusal::Overloaded { .. }
         | Refusal::NoQuorum { .. }
         | Refusal::NotAdmitted { .. }
-        | Refusal::NotYet { .. }
         | Refusal::SessionEnded
         | Refusal::Stopped
         | Refusal::Damaged(_)
-        | Refusal::Halted(_) => Failure::Unable(refusal.to_string()),
-        _ => Failure::Refused(refusal.to_string(), error.is_retryable()),
+        | Refusal::Halted(_) => Failure::Unable(refusal.clone()),
+        _ => Failure::Refused(refusal.clone()),
     }
 }
 

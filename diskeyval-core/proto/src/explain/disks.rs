@@ -4,14 +4,13 @@ use alloc::vec::Vec;
 
 use super::Finding;
 use super::scene::{self, Scene};
-use crate::types::status::PUT_BACK;
 use crate::types::{NodeId, SlowDisks, Status};
 
 /// Reports nodes that have lost acknowledged log entries, according to any status.
 pub(super) fn put_back(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for member in &scene.members {
         let mut seen = scene.views.iter().filter_map(|view| scene::member(view, member.id));
-        if seen.any(|seen| seen.trouble.as_deref() == Some(PUT_BACK)) {
+        if seen.any(|seen| seen.has_lost_entries) {
             findings.push(Finding::PutBack { node: member.id.clone() });
         }
     }

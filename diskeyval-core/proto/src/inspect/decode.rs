@@ -93,7 +93,9 @@ fn encode_frame(frame: &Frame) -> Bytes {
         Frame::Hello(hello) => wire::write_hello(&mut out, hello),
         Frame::Welcome { version, hello } => wire::write_welcome(&mut out, version, hello),
         Frame::Confirm => wire::write_confirm(&mut out),
-        Frame::Goodbye { reason } => wire::write_goodbye(&mut out, &reason),
+        Frame::Goodbye { reason } => {
+            wire::write_goodbye(&mut out, &reason, crate::transport::Release::Present)
+        }
         Frame::Probe(probe) => wire::write_probe(&mut out, probe),
         Frame::ProbeDetails(details) => wire::write_probe_details(&mut out, details),
         Frame::Ping => wire::write_ping(&mut out),

@@ -278,6 +278,6 @@ pub fn noise(seed: u64) -> Bytes {
 }
 
 /// Returns a goodbye.
-pub fn goodbye(reason: &str) -> Bytes {
-    bytes(|out| wire::write_goodbye(out, reason))
+pub fn goodbye(reason: &crate::CloseReason) -> Bytes {
+    bytes(|out| wire::write_goodbye(out, reason, crate::transport::Release::Present))
 }

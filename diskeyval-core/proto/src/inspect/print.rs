@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn forged_messages_are_printed_on_one_line() {
         let mut ear = Ear::default();
-        ear.push(forge::goodbye("one\ntwo: ü"));
+        ear.push(forge::goodbye(&crate::CloseReason::Other("one\ntwo: ü".into())));
         ear.push(forge::append(Term(1), ClusterId(9), EntryId::new(u64::MAX, 1), Term(1)));
         ear.push(forge::write(1, &Command::Delete { key: "k\ney".into() }));
         let mut told = || ear.next_word().map(|word| word.to_string());

@@ -167,6 +167,7 @@ pub fn node(number: usize) -> Status {
         linked: true,
         trouble: None,
         disk_full: false,
+        has_lost_entries: false,
         quota_bytes: None,
         version: None,
         lag: None,

@@ -34,7 +34,7 @@ use crate::io::{Answer, Effect, Event, Input};
 use crate::prng::Seed;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::small::SmallMap;
-use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
+use crate::transport::{ClientTag, Frame, WrittenTag};
 use crate::types::{Instant, NodeId, RaftRole, Status, Term};
 
 /// The time between two statuses, and the minimum after a change.
@@ -482,21 +482,17 @@ impl Rings {
                 ));
             }
             (Direction::Out, Some(ClientTag::Written)) => {
-                match Frame::parse_head(frame_head.head) {
-                    Some(Frame::Client(ClientMessage::Written {
-                        result: Err(Failure::Unknown),
-                        ..
-                    })) => Verdict::Unknown,
-                    Some(Frame::Client(ClientMessage::Written { result: Err(_), .. })) => {
-                        Verdict::Refused
-                    }
-                    _ => Verdict::Ok,
+                match WrittenTag::of_head(frame_head.head) {
+                    Some(WrittenTag::Unknown) => Verdict::Unknown,
+                    Some(WrittenTag::Refused) => Verdict::Refused,
+                    Some(WrittenTag::Ok) | None => Verdict::Ok,
                 }
             }
             (Direction::Out, Some(ClientTag::ReadBack)) => Verdict::Ok,
-            (Direction::Out, Some(ClientTag::OutOfMemory | ClientTag::Rejected)) => {
-                Verdict::Refused
-            }
+            (
+                Direction::Out,
+                Some(ClientTag::PreviousOutOfMemory | ClientTag::PreviousRejected),
+            ) => Verdict::Refused,
             _ => return,
         };
         if let Some(start) = writes.pop_front() {

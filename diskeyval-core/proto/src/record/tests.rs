@@ -280,12 +280,11 @@ fn the_writes_of_a_remote_client_are_recorded() {
         ClientMessage::Written { seq: 1, attempt: 0, result: Ok(result.clone()) },
         ClientMessage::ReadBack { seq: 2, attempt: 0, result, value: Bytes::from(vec![0; 1000]) },
         ClientMessage::Written { seq: 3, attempt: 0, result: Err(Failure::Unknown) },
-        ClientMessage::OutOfMemory {
+        ClientMessage::Written {
             seq: 4,
             attempt: 0,
-            used: 1,
-            quota: 1,
-            member: crate::testkit::id("n1"),
+            // The recorder sees only the beginning of such a long reason.
+            result: Err(Failure::Refused(crate::Refusal::BadBatch { why: "w".repeat(1000) })),
         },
     ];
     for _ in &answers {

@@ -4,6 +4,11 @@ use super::{PendingRequests, Purpose};
 use crate::types::{Asker, Content, Error, Instant, Operations, Refusal};
 
 impl PendingRequests {
+    /// Returns the limit of the log, as this node has it.
+    pub(crate) fn log_limit(&self) -> usize {
+        self.limits.log_bytes
+    }
+
     /// Carries out the batch of a client, for which this node is one of several.
     pub(crate) fn batch_of_client(
         &mut self,

@@ -12,17 +12,61 @@ use x509_cert::der::asn1::ObjectIdentifier;
 use x509_cert::der::{DateTime, Decode, SliceReader};
 
 use crate::identity::IdentityError;
+use crate::types::{CloseReason, DialError};
 
 const ONE_CA: &str = "all members and clients need certificates of one CA, and that CA in `ca`; \
                       or else the same secret";
 const CLOCKS: &str = "issue a new one, or set the clocks of both machines right";
 const UNSUPPORTED: &str = "it is signed in a way that is not supported";
 
-/// Explains a TLS error: which side refuses what, and what to do. Use the text for logs,
-/// [`DialError::Tls`] and [`CloseReason::Broken`].
-///
-/// [`DialError::Tls`]: crate::DialError::Tls
-/// [`CloseReason::Broken`]: crate::CloseReason::Broken
+impl From<&Error> for DialError {
+    /// Returns the reason for a dial whose handshake has failed.
+    fn from(error: &Error) -> DialError {
+        let why = explain(error);
+        if is_refusal(error) { DialError::Tls(why) } else { DialError::Handshake(why) }
+    }
+}
+
+impl From<&Error> for CloseReason {
+    /// Returns the reason for an open connection that has failed.
+    fn from(error: &Error) -> CloseReason {
+        let why = explain(error);
+        if is_refusal(error) { CloseReason::Tls(why) } else { CloseReason::Broken(why) }
+    }
+}
+
+/// Returns `true` if one end does not accept the certificate or the protocol of the other.
+fn is_refusal(error: &Error) -> bool {
+    use AlertDescription as Alert;
+    match error {
+        Error::AlertReceived(alert) => matches!(
+            alert,
+            Alert::UnknownCA
+                | Alert::CertificateExpired
+                | Alert::CertificateRequired
+                | Alert::NoCertificate
+                | Alert::DecryptError
+                | Alert::UnsupportedCertificate
+                | Alert::CertificateUnknown
+                | Alert::BadCertificate
+                | Alert::CertificateRevoked
+                | Alert::AccessDenied
+                | Alert::ProtocolVersion
+                | Alert::NoApplicationProtocol
+        ),
+        Error::InvalidCertificate(_)
+        | Error::NoCertificatesPresented
+        | Error::InvalidMessage(
+            InvalidMessage::CertificatePayloadTooLarge | InvalidMessage::HandshakePayloadTooLarge,
+        )
+        | Error::PeerIncompatible(_)
+        | Error::NoApplicationProtocol => true,
+        _ => false,
+    }
+}
+
+/// Explains a TLS error for people: which side refuses what, and what to do. For the engine,
+/// convert the error into a [`DialError`] or a [`CloseReason`], which also have its kind.
 pub fn explain(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(error) => {

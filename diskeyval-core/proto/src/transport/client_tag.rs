@@ -20,12 +20,12 @@ pub(crate) enum ClientTag {
     Answer,
     Members,
     ReadBack,
-    OutOfMemory,
+    PreviousOutOfMemory,
     Observe,
     Entries,
     State,
     LedBy,
-    Rejected,
+    PreviousRejected,
     Describe,
 }
 
@@ -35,6 +35,27 @@ impl ClientTag {
     pub(crate) fn of_head(head: &[u8]) -> Option<ClientTag> {
         let (frame, tag): (u8, ClientTag) = postcard::from_bytes(head).ok()?;
         (frame == CLIENT_FRAME).then_some(tag)
+    }
+}
+
+/// How a write of a client has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WrittenTag {
+    Ok,
+    Unknown,
+    Refused,
+}
+
+impl WrittenTag {
+    /// Returns the result in the first bytes of a `Written`, however long its reason is.
+    pub(crate) fn of_head(head: &[u8]) -> Option<WrittenTag> {
+        let (_tags, _seq, _attempt, result): ([u8; 2], u64, u32, Result<(), u8>) =
+            postcard::from_bytes(head).ok()?;
+        Some(match result {
+            Ok(()) => WrittenTag::Ok,
+            Err(0) => WrittenTag::Unknown,
+            Err(_) => WrittenTag::Refused,
+        })
     }
 }
 
@@ -51,7 +72,7 @@ mod tests {
         let messages =
             serde_json::from_str::<ClientMessage>("\"?\"").expect_err("no variant").to_string();
         let tags = serde_json::from_str::<ClientTag>("\"?\"").expect_err("no variant").to_string();
-        assert!(tags.contains("`OutOfMemory`"), "{tags}");
+        assert!(tags.contains("`ReadBack`"), "{tags}");
         assert_eq!(tags, messages);
     }
 }

@@ -10,14 +10,14 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::WriteRejection;
+use super::coded::CodedRefusal;
+use super::{previous, sent_status};
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
     BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup,
-    Lookups, MAX_KNOWN, MAX_OPERATIONS, Member, MemberStatus, NodeId, Position, RangeLookup,
-    RangeQuery, ReplicaDetails, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update,
-    Versioned,
+    Lookups, MAX_KNOWN, MAX_OPERATIONS, Member, NodeId, Position, RangeLookup, RangeQuery, Refusal,
+    Status, Term, Update, Versioned,
 };
 
 /// The lowest and highest supported version of these messages: that of the release before, and that
@@ -66,8 +66,8 @@ pub(crate) enum ClientMessage {
     Members(#[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")] Vec<Member>),
     /// As `Written`, with the value that the batch has read back.
     ReadBack { seq: u64, attempt: u32, result: BatchResult, value: Bytes },
-    /// As `Written`, for a write that was refused because of the quota of this member.
-    OutOfMemory { seq: u64, attempt: u32, used: u64, quota: u64, member: NodeId },
+    /// The release before sends this in place of some `Written`.
+    PreviousOutOfMemory(previous::OutOfMemory),
 
     /// The first message of an observer, which has the certificate of a node. It wants the entries
     /// of this cluster after `after`. `Welcome` or a goodbye is the answer.
@@ -80,18 +80,10 @@ pub(crate) enum ClientMessage {
     /// For an observer: the leader that the node knows, after the entries that the node has
     /// applied. A new term also comes before them.
     LedBy { id: Option<NodeId>, term: Term },
-    /// As `Written`, for a write that was refused as that of a member can be. A client only gets
-    /// `NotYet`, for a write of level 4.
-    Rejected { seq: u64, attempt: u32, why: Rejection },
+    /// The release before sends this in place of some `Written`.
+    PreviousRejected(previous::Rejected),
     /// From an observer: what people shall see of it, after the welcome and after each change.
     Describe(Box<Description>),
-}
-
-/// Why a write was refused.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) enum Rejection {
-    AsLeader(WriteRejection),
-    NotYet(String),
 }
 
 impl ClientMessage {
@@ -102,7 +94,8 @@ impl ClientMessage {
                 ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
-                ClientReply::Status(status) => status.bytes.len(),
+                ClientReply::Status(status) => status.len(),
+                ClientReply::PreviousStatus(status) => status.bytes(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Reads { keys, ranges, .. } => keys.bytes.len() + ranges.bytes.len(),
                 ClientReply::Gap(_) | ClientReply::Unused4 | ClientReply::Unused6 => 0,
@@ -201,19 +194,20 @@ pub(crate) enum ClientReply {
     },
     /// Likewise.
     Unused6,
-    /// A list of one.
-    Status(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
+    /// The release before sends this in place of `Status`.
+    PreviousStatus(previous::PackedStatus),
     /// In the order of the question.
     Reads {
         revision: u64,
         keys: Packed<FoundKey>,
         ranges: Packed<FoundRange>,
     },
+    /// Still encoded, as a [`Packed`] list is (`sent_status.rs`).
+    Status(Bytes),
 }
 
 impl ClientReply {
-    /// Returns the reply to a question for keys and ranges. Without a range, it is one that every
-    /// version has.
+    /// Returns the reply to a question for keys and ranges.
     pub(crate) fn of_lookups(Lookups { revision, keys, ranges }: Lookups) -> ClientReply {
         let keys = Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>());
         if ranges.is_empty() {
@@ -237,18 +231,16 @@ impl ClientReply {
     /// Returns the reply to the question for the status.
     pub(crate) fn of_status(mut status: Status) -> ClientReply {
         status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
-        ClientReply::Status(Packed::of(&[(
-            ReplicaDetails::of(&status),
-            StatusSupplement::of(&status),
-            status.into(),
-        )]))
+        ClientReply::Status(sent_status::encode(&status))
     }
 
     /// Returns the status in this reply, if it has one.
     pub(crate) fn status(&self) -> Option<Status> {
-        let ClientReply::Status(status) = self else { return None };
-        let (replicas, supplement, status) = status.unpack()?.pop()?;
-        Some(replicas.add_to(supplement.add_to(status.into())))
+        match self {
+            ClientReply::Status(status) => sent_status::decode(status),
+            ClientReply::PreviousStatus(status) => status.unpack(),
+            _ => None,
+        }
     }
 }
 
@@ -303,62 +295,11 @@ impl From<FoundRange> for RangeLookup {
     }
 }
 
-/// The status of a node, without its certificates and latencies.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct NodeStatus {
-    #[serde(with = "StoredStatus")]
-    status: Status,
-    state_bytes: usize,
-    log_limit: usize,
-    /// In the order of the members.
-    #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
-    details: Vec<MemberDetails>,
-    revision_ages: RevisionAges,
-}
-
-#[derive(Serialize, Deserialize)]
-struct MemberDetails {
-    quota_bytes: Option<usize>,
-    version: Option<String>,
-    lag: Option<u64>,
-    snapshot_bytes: Option<u64>,
-}
-
-impl From<Status> for NodeStatus {
-    fn from(mut status: Status) -> NodeStatus {
-        status.members.truncate(MAX_KNOWN);
-        let details = status.members.iter().cloned().map(|member| {
-            let MemberStatus { quota_bytes, version, lag, snapshot_bytes, .. } = member;
-            MemberDetails { quota_bytes, version, lag, snapshot_bytes }
-        });
-        let (details, revision_ages) = (details.collect(), status.revision_ages.clone());
-        NodeStatus {
-            state_bytes: status.state_bytes,
-            log_limit: status.log_limit,
-            details,
-            revision_ages,
-            status,
-        }
-    }
-}
-
-impl From<NodeStatus> for Status {
-    fn from(
-        NodeStatus { status, state_bytes, log_limit, details, revision_ages }: NodeStatus,
-    ) -> Status {
-        let members = status.members.into_iter().zip(details).map(|(member, details)| {
-            let MemberDetails { quota_bytes, version, lag, snapshot_bytes } = details;
-            MemberStatus { quota_bytes, version, lag, snapshot_bytes, ..member }
-        });
-        Status { members: members.collect(), state_bytes, log_limit, revision_ages, ..status }
-    }
-}
-
 /// A list in an answer, still encoded. Only the client that has asked decodes it: its items can
 /// take many times the memory of their bytes, and a client could send a node such an answer, too.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Packed<T> {
-    bytes: Bytes,
+    pub(super) bytes: Bytes,
     of: PhantomData<T>,
 }
 
@@ -405,13 +346,46 @@ impl<T> fmt::Debug for Packed<T> {
 
 /// Why a node has not done what a client wants. Unless its effect is unknown, it has none.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "SentFailure", into = "SentFailure")]
 pub(crate) enum Failure {
     /// The outcome is unknown.
     Unknown,
     /// This node cannot do it now, but perhaps another one.
-    Unable(String),
-    /// No node would do it. `true`: not now.
-    Refused(String, bool),
+    Unable(Refusal),
+    /// No other node would do it now.
+    Refused(Refusal),
+}
+
+/// A failure as it travels.
+#[derive(Serialize, Deserialize)]
+enum SentFailure {
+    Unknown,
+    PreviousUnable(String),
+    PreviousRefused(String, bool),
+    Unable(CodedRefusal),
+    Refused(CodedRefusal),
+}
+
+impl From<Failure> for SentFailure {
+    fn from(failure: Failure) -> SentFailure {
+        match &failure {
+            Failure::Unknown => SentFailure::Unknown,
+            Failure::Unable(why) => SentFailure::Unable(why.into()),
+            Failure::Refused(why) => SentFailure::Refused(why.into()),
+        }
+    }
+}
+
+impl From<SentFailure> for Failure {
+    fn from(failure: SentFailure) -> Failure {
+        match failure {
+            SentFailure::Unknown => Failure::Unknown,
+            SentFailure::PreviousUnable(why) => previous::unable(why),
+            SentFailure::PreviousRefused(why, is_temporary) => previous::refused(why, is_temporary),
+            SentFailure::Unable(why) => Failure::Unable(why.into()),
+            SentFailure::Refused(why) => Failure::Refused(why.into()),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

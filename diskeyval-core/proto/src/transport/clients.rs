@@ -16,14 +16,14 @@ use super::client_wire::{CLIENT_VERSIONS, ClientMessage, Failure, MOST_LOOKED_UP
 use super::frame::{FrameDecoder, LENGTH, TooLarge};
 use super::link::take_bytes;
 use super::wire::{self, Frame};
-use super::{Delivery, Transport};
+use super::{Delivery, Release, Transport, previous};
 use crate::config::{ClientAccess, MAX_FRAME};
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::mutate;
 use crate::small::SmallMap;
 use crate::types::{
-    ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
+    ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership, Refusal,
 };
 pub(crate) use observers::Queued;
 use observers::{Feed, Observers};
@@ -62,6 +62,8 @@ struct ClientLink {
     name: String,
     /// `None` before its hello.
     key: Option<ClientKey>,
+    /// What it understands, as far as its hello has shown.
+    release: Release,
     /// What operators know its process by, in its own words.
     process: Option<String>,
     /// The entry of the members that it knows.
@@ -89,6 +91,7 @@ impl ClientLink {
         ClientLink {
             name: name.to_string(),
             key: None,
+            release: Release::Previous,
             process: None,
             members: Index(0),
             refused_bytes: 0,
@@ -128,10 +131,13 @@ impl ClientLink {
                 self.answers.pop_front_if(|next| !matches!(next, Queued::State(_)))
         {
             self.waiting -= queued.bytes();
-            queued
-                .into_message()
-                .into_iter()
-                .for_each(|message| wire::write_client(&mut self.out, message));
+            let Some(message) = queued.into_message() else { continue };
+            match self.release {
+                Release::Present => wire::write_client(&mut self.out, message),
+                Release::Previous => {
+                    previous::write_client(&mut self.out, message, self.feed.is_some());
+                }
+            }
         }
     }
 }
@@ -327,13 +333,9 @@ impl Transport {
                     };
                     if let Some((seq, attempt)) = wire::numbers_of_client_write(&start) {
                         link.refused_bytes = LENGTH + size;
-                        let (limit, max_value) =
-                            (self.limits.largest_write(), self.limits.max_value);
-                        let why = alloc::format!(
-                            "the write has {size} bytes, and the limit is {limit}, or {max_value} \
-                             for a value"
-                        );
-                        let result = Err(Failure::Refused(why, false));
+                        let limit = self.limits.largest_write();
+                        let why = Refusal::TooLarge { what: "write", size, limit };
+                        let result = Err(Failure::Refused(why));
                         self.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
                         continue;
                     }
@@ -359,6 +361,9 @@ impl Transport {
             {
                 let who = Identity::Client(link.name.clone());
                 let version = self.common_version(who, versions, CLIENT_VERSIONS.0)?;
+                if let Some(link) = self.clients.links.get_mut(&conn) {
+                    link.release = Release::of_client(version);
+                }
                 if let Some(why) = self.clients.refusal.clone() {
                     if let (Some(link), Some(members)) =
                         (self.clients.links.get_mut(&conn), &self.clients.redirect)
@@ -433,7 +438,7 @@ impl Transport {
     /// Disconnects a client, and tells it why.
     pub(crate) fn close_client(&mut self, conn: ConnId, why: CloseReason) {
         let Some(mut link) = self.clients.links.remove(&conn) else { return };
-        wire::write_goodbye(&mut link.out, &why.to_string());
+        wire::write_goodbye(&mut link.out, &why, link.release);
         self.effects.push_back(Effect::Send { conn, bytes: link.out.freeze() });
         self.effects.push_back(Effect::Close { conn, why });
         self.delivered.push_back(Delivery::ClientGone(conn));

@@ -2,12 +2,9 @@
 
 use alloc::vec::Vec;
 
-use super::{Hello, Transport, wire};
+use super::{Hello, Transport};
 use crate::fleet::names::{Authenticity, Process};
 use crate::types::{Address, CloseReason, ConnId, Incarnation, NodeId};
-
-/// The goodbye for a copy, before the address of its original. It is a part of the protocol.
-const COPY_OF: &str = "it is a copy of the process at ";
 
 impl Transport {
     pub(super) fn check_process(
@@ -37,24 +34,15 @@ impl Transport {
             _ if self.original().is_some() => self.close(conn, CloseReason::NotServing),
             Authenticity::Original => return false,
             Authenticity::Unknown => self.close(conn, CloseReason::Replaced),
-            Authenticity::Cloned(original) => {
-                if let Some(link) = self.links.get_mut(&conn) {
-                    wire::write_goodbye(&mut link.out, &alloc::format!("{COPY_OF}{original}"));
-                }
-                self.close_without_goodbye(
-                    conn,
-                    CloseReason::NameInUse { holder: hello.incarnation },
-                );
-            }
+            Authenticity::Cloned(original) => self.close(conn, CloseReason::Cloned { original }),
         }
         true
     }
 
     /// Takes the goodbye of a member that has found the original of this process. That member
     /// forgets this when it restarts.
-    pub(super) fn note_original(&mut self, goodbye: &str) {
-        let original = goodbye.strip_prefix(COPY_OF).and_then(|address| address.parse().ok());
-        if let Some((replicas, original)) = self.replicas.as_mut().zip(original) {
+    pub(super) fn note_original(&mut self, original: Address) {
+        if let Some(replicas) = &mut self.replicas {
             replicas.record_clone(self.hello.boot, original);
         }
     }

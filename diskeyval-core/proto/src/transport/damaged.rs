@@ -8,9 +8,6 @@ use super::{Dial, Peer, Service, Transport};
 use crate::raft::{LeaderMessage, Outgoing};
 use crate::types::{CloseReason, ClusterId, ConnId, Incarnation, NodeId};
 
-/// The status text for a member with damaged files.
-pub(super) const DAMAGED: &str = "a file of it is corrupted, and it does not take part";
-
 impl Transport {
     /// Accepts connections as a damaged node. `cluster` is its cluster id, if it knows that.
     pub(crate) fn set_ready_as_damaged(

@@ -5,17 +5,15 @@ use core::cmp::Ordering;
 
 use bytes::Bytes;
 
-use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
 use super::service::Service;
 use super::wire::{self, Frame, Hello, Malformed, VERSIONS};
-use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
+use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Release, Transport, Trouble};
 use crate::config::MAX_FRAME;
 use crate::fleet::names::Authenticity;
 use crate::identity::Identity;
 use crate::io::{Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
-use crate::types::error::PUT_BACK;
 use crate::types::{CloseReason, ConnId, Membership, NodeId};
 
 /// How many election timeouts one of two processes with the same node id stays linked if there is
@@ -37,7 +35,7 @@ impl Transport {
                 peer.dial = Dial::At(self.now + self.prng.once_to_twice(peer.back_off));
                 peer.back_off = (peer.back_off * 2).min(MAX_BACK_OFF);
                 peer.dials.failed();
-                peer.trouble = Some(why.to_string());
+                peer.trouble = Some(Trouble::Closed(why.clone()));
                 peer.state = PeerState::Silence;
                 return Err(why);
             }
@@ -81,10 +79,12 @@ impl Transport {
     #[inline(never)]
     fn receive_control_frame(&mut self, conn: ConnId, frame: Frame) -> Result<(), CloseReason> {
         if let Frame::Hello(hello) | Frame::Welcome { hello, .. } = &frame
-            && self.links.get(&conn).is_some_and(|link| link.who == hello.node)
-            && self.refuse_copy(conn, hello)
+            && let Some(link) = self.links.get_mut(&conn)
         {
-            return Ok(());
+            link.release = Release::of_node(self.hello.versions.1.min(hello.versions.1));
+            if link.who == hello.node && self.refuse_copy(conn, hello) {
+                return Ok(());
+            }
         }
         let Some(link) = self.links.get_mut(&conn) else { return Ok(()) };
         if !matches!(frame, Frame::Raft(_) | Frame::Service(..) | Frame::Ping) {
@@ -154,13 +154,14 @@ impl Transport {
             }
             // Both ends come to the same decision about which link is kept. The first one to decide
             // notifies the other.
-            (_, Frame::Goodbye { reason }) if reason == CloseReason::Replaced.to_string() => {
+            (_, Frame::Goodbye { reason: CloseReason::Replaced }) => {
                 self.close_without_goodbye(conn, CloseReason::Replaced);
             }
             // Only a peer that has completed the handshake can know this.
-            (Phase::Up(_) | Phase::AwaitConfirm(_), Frame::Goodbye { reason })
-                if reason == CloseReason::Superseded.to_string() =>
-            {
+            (
+                Phase::Up(_) | Phase::AwaitConfirm(_),
+                Frame::Goodbye { reason: reason @ CloseReason::Superseded },
+            ) => {
                 // The peer judges by the hello. This node may have been admitted again since.
                 let is_current = link.seated_then == self.hello.seated;
                 mutate!(is_current, HeedsOldGoodbye => true);
@@ -168,7 +169,7 @@ impl Transport {
                     let by_provisional = by_provisional(&link.who);
                     self.delivered.push_back(Delivery::Superseded { by_provisional });
                 }
-                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason.into()));
             }
             // The peer may have applied less than this node, and refer to a time before this node
             // was added, or added again.
@@ -179,16 +180,18 @@ impl Transport {
                     self.delivered.push_back(Delivery::Removed { by, by_provisional });
                 }
             }
-            (Phase::Up(_), Frame::Goodbye { reason }) if reason.ends_with(PUT_BACK) => {
+            (Phase::Up(_), Frame::Goodbye { reason: reason @ CloseReason::WentBack { .. } }) => {
                 self.has_lost_entries = true;
-                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason.into()));
             }
             (Phase::AwaitWelcome, Frame::Goodbye { reason }) => {
-                self.note_original(&reason);
-                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
+                if let CloseReason::Cloned { original } = &reason {
+                    self.note_original(original.clone());
+                }
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason.into()));
             }
             (_, Frame::Goodbye { reason }) => {
-                self.close_without_goodbye(conn, CloseReason::Goodbye(reason))
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason.into()))
             }
             _ => return Err(CloseReason::OutOfPlace),
         }
@@ -327,7 +330,7 @@ impl Transport {
         link.last_received = self.now;
         link.established_at = self.now;
         peer.link = Some(conn);
-        peer.trouble = is_damaged.then(|| DAMAGED.into());
+        peer.trouble = is_damaged.then_some(Trouble::Damaged);
         if peer.dial == Dial::Open(conn) {
             peer.dial = Dial::At(self.now);
         }

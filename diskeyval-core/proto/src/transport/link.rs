@@ -8,6 +8,7 @@ use bytes::{Bytes, BytesMut};
 use crate::fleet::replicas::{Introduction, Probe};
 use crate::mutants::mutate;
 use crate::transport::frame::{FrameDecoder, TooLarge};
+use crate::transport::previous::Release;
 use crate::transport::wire::{Frame, Hello};
 use crate::types::{
     Address, CloseReason, ClusterId, DialId, Incarnation, Index, Instant, NodeId, StorageKind,
@@ -30,6 +31,8 @@ pub(super) struct Link {
     pub(super) who: NodeId,
     pub(super) dialled_by_us: bool,
     pub(super) phase: Phase,
+    /// What the peer understands, as far as its first message has shown.
+    pub(super) release: Release,
     /// The last entry that admitted this node when it sent its hello.
     pub(super) seated_then: Option<Index>,
     pub(super) cutter: FrameDecoder,
@@ -90,6 +93,7 @@ impl Link {
             who,
             dialled_by_us,
             phase: if dialled_by_us { Phase::AwaitWelcome } else { Phase::AwaitHello },
+            release: Release::Previous,
             seated_then: None,
             cutter: FrameDecoder::new(MAX_HELLO),
             out: BytesMut::new(),

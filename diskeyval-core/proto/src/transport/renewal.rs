@@ -176,7 +176,7 @@ mod tests {
         }
         assert_eq!(a.closed(FORMER), Some(CloseReason::Renewed));
         assert!(
-            matches!(b.closed(FORMER), Some(CloseReason::Goodbye(why)) if why.contains("renewed"))
+            matches!(b.closed(FORMER), Some(CloseReason::Goodbye(why)) if *why == CloseReason::Renewed)
         );
     }
 

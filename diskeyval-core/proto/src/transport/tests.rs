@@ -1,5 +1,6 @@
 //! Two transports, connected by hand.
 
+use alloc::string::ToString;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -310,9 +311,9 @@ fn a_dialling_node_checks_the_identity_of_the_peer() {
     let why = CloseReason::WrongPeer { wanted: id("b"), found: "c".into() };
     assert_eq!(a.closed(ConnId(1)), Some(why));
     assert!(
-        a.transport
-            .peers()
-            .any(|peer| peer.trouble.is_some_and(|trouble| trouble.contains("that of c")))
+        a.transport.peers().any(|peer| peer
+            .trouble
+            .is_some_and(|trouble| trouble.to_string().contains("that of c")))
     );
 }
 
@@ -367,8 +368,35 @@ fn a_node_that_is_too_old_is_refused_with_the_way_to_upgrade() {
         carry(&mut a, &mut b, ConnId(1));
         let peer = a.transport.peers().next().expect("a peer");
         assert_eq!(peer.linked, !is_refused);
-        assert_eq!(peer.trouble.is_some_and(|trouble| trouble.contains("0.2.0 first")), is_refused);
+        assert_eq!(
+            peer.trouble.is_some_and(|trouble| trouble.to_string().contains("0.2.0 first")),
+            is_refused
+        );
         assert_eq!(peer.state, PeerState::InCluster(ClusterId(1)), "nobody bootstraps beside it");
+    }
+}
+
+#[test]
+fn a_goodbye_has_its_effect_in_each_mixture_of_releases() {
+    let went_back = CloseReason::WentBack { acknowledged: Index(5) };
+    for highest in [[7, 7], [7, 8], [8, 7], [8, 8]] {
+        for why in [CloseReason::Stopping, CloseReason::Renewed, went_back.clone()] {
+            let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
+            [a.transport.hello.versions.1, b.transport.hello.versions.1] = highest;
+            connect(&mut a, &mut b, ConnId(1));
+            carry(&mut a, &mut b, ConnId(1));
+            a.transport.close(ConnId(1), why.clone());
+            let Some(Effect::Send { bytes, .. }) = a.transport.effects.front() else { panic!() };
+            assert_eq!(bytes[frame::LENGTH], if highest == [8, 8] { 12 } else { 3 });
+
+            carry(&mut a, &mut b, ConnId(1));
+            assert_eq!(b.closed(ConnId(1)), Some(CloseReason::Goodbye(why.clone().into())));
+            let Some(Delivery::Down { is_broken, .. }) = b.transport.delivered.pop_back() else {
+                panic!("the link is down")
+            };
+            assert_eq!(is_broken, why == CloseReason::Stopping, "only that starts a failover");
+            assert_eq!(b.transport.has_lost_entries, why == went_back);
+        }
     }
 }
 

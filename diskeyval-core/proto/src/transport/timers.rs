@@ -45,7 +45,7 @@ impl Transport {
                         .as_ref()
                         .is_some_and(|replicas| !replicas.may_dial(address, self.now))
                 {
-                    peer.trouble.get_or_insert_with(|| "the name does not lead to it".into());
+                    peer.trouble.get_or_insert(super::Trouble::NotListed);
                     peer.dials.failed();
                     (peer.dial, peer.back_off) =
                         (Dial::At(self.now + peer.back_off), (peer.back_off * 2).min(MAX_BACK_OFF));

@@ -1,6 +1,7 @@
 //! Read access to peers and links.
 
-use alloc::string::String;
+use alloc::string::{String, ToString};
+use core::fmt;
 
 use super::client_wire::CLIENT_VERSIONS;
 use super::wire::VERSIONS;
@@ -16,8 +17,40 @@ pub(crate) struct PeerView<'m> {
     /// The next address to dial; `None` if only the peer can dial.
     pub(crate) address: Option<&'m Address>,
     pub(crate) linked: bool,
-    pub(crate) trouble: Option<&'m str>,
+    pub(crate) trouble: Option<&'m Trouble>,
     pub(crate) state: PeerState,
+}
+
+impl PeerView<'_> {
+    /// Says why the peer has no link.
+    pub(crate) fn describe_trouble(&self) -> String {
+        describe(self.trouble)
+    }
+}
+
+fn describe(trouble: Option<&Trouble>) -> String {
+    trouble.map_or_else(|| "not reached yet".into(), ToString::to_string)
+}
+
+/// Why a peer has no link, or does not take part.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Trouble {
+    Dial(DialError),
+    Closed(CloseReason),
+    Damaged,
+    /// Discovery does not list its address, so it is not dialled.
+    NotListed,
+}
+
+impl fmt::Display for Trouble {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Trouble::Dial(why) => why.fmt(f),
+            Trouble::Closed(why) => why.fmt(f),
+            Trouble::Damaged => f.write_str("a file of it is corrupted, and it does not take part"),
+            Trouble::NotListed => f.write_str("the name does not lead to it"),
+        }
+    }
 }
 
 /// What the connections hold in memory, for comparison with the limits.
@@ -102,19 +135,15 @@ impl Transport {
     /// Returns the problem of the node that prevents a membership change; empty if there is none.
     pub(crate) fn in_the_way(&self, why: &ReconfigureError) -> String {
         let ReconfigureError::Unlinked(node) = why else { return String::new() };
-        let trouble = self.peers.get(node).and_then(|peer| peer.trouble.clone());
-        trouble.unwrap_or_else(|| "not reached yet".into())
+        describe(self.peers.get(node).and_then(|peer| peer.trouble.as_ref()))
     }
 
     /// Returns `true` if a member has no link, and its machine has refused the last dial. Its
     /// process is gone then, not paused.
     pub(crate) fn is_gone(&self, peer: &NodeId) -> bool {
-        let trouble = self
-            .peers
-            .get(peer)
-            .filter(|peer| peer.link.is_none())
-            .and_then(|peer| peer.trouble.as_ref());
-        trouble.is_some_and(|trouble| *trouble == alloc::format!("{}", DialError::Refused))
+        self.peers.get(peer).is_some_and(|peer| {
+            peer.link.is_none() && peer.trouble == Some(Trouble::Dial(DialError::Refused))
+        })
     }
 
     pub(super) fn partner_of(&self, peer: &NodeId) -> Option<&link::Partner> {
@@ -127,7 +156,7 @@ impl Transport {
             id,
             address: peer.dials.next(),
             linked: self.takes_part(peer),
-            trouble: peer.trouble.as_deref(),
+            trouble: peer.trouble.as_ref(),
             state: peer.state,
         })
     }

@@ -15,16 +15,20 @@ use serde::{Deserialize, Serialize};
 use crate::fleet::replicas::{Probe, ProbeDetails};
 use crate::raft::{DurableMessage, LeaderMessage, Outgoing, Received, SnapshotChunk};
 use crate::transport::client_wire::ClientMessage;
+use crate::transport::coded::{Coded, one_line};
 use crate::transport::frame;
+use crate::transport::previous::{self, Release};
 use crate::transport::service::Service;
 use crate::types::entry::{read_batch, write_batch, write_head};
-use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, StorageKind};
+use crate::types::{
+    Address, CloseReason, ClusterId, EntryId, Incarnation, Index, NodeId, StorageKind,
+};
 
 /// The lowest and highest supported protocol version: that of the release before, and that of this
 /// one. The table of [`Service`] has the version of each of its messages.
 pub(crate) const VERSIONS: (u16, u16) = (7, 8);
 
-/// The longest reason in a goodbye, in bytes.
+/// The most bytes of the text of a goodbye, and of its fields.
 const MAX_REASON: usize = 512;
 
 /// The header of a frame.
@@ -36,9 +40,8 @@ enum Head {
         hello: Hello,
     },
     Confirm,
-    Goodbye {
-        reason: String,
-    },
+    /// Also before the hello, when no version is agreed.
+    PreviousGoodbye(String),
     Ping,
     LeaderMessage(LeaderMessage),
     DurableMessage(DurableMessage),
@@ -52,6 +55,7 @@ enum Head {
     Probe(Probe),
     /// Follows each probe.
     ProbeDetails(ProbeDetails),
+    Goodbye(Coded),
 }
 
 /// The first message of each end of a connection.
@@ -96,7 +100,7 @@ pub(crate) enum Frame {
     Hello(Hello),
     Welcome { version: u16, hello: Hello },
     Confirm,
-    Goodbye { reason: String },
+    Goodbye { reason: CloseReason },
     Ping,
     Raft(Received),
     Service(Service, Bytes),
@@ -134,7 +138,10 @@ impl Frame {
             Head::Welcome { version, hello } => {
                 Frame::Welcome { version, hello: with_renewals(hello, rest)? }
             }
-            Head::Goodbye { reason } if reason.len() > MAX_REASON => return Err(Malformed),
+            Head::PreviousGoodbye(text) if text.len() > MAX_REASON => return Err(Malformed),
+            Head::Goodbye(coded) if coded.text.len().max(coded.fields.len()) > MAX_REASON => {
+                return Err(Malformed);
+            }
             head if rest.is_empty() => head.into(),
             _ => return Err(Malformed),
         };
@@ -169,10 +176,10 @@ impl From<Head> for Frame {
             Head::Hello(hello) => Frame::Hello(hello),
             Head::Welcome { version, hello } => Frame::Welcome { version, hello },
             Head::Confirm => Frame::Confirm,
-            // The reason appears in logs, which have one event per line.
-            Head::Goodbye { reason } => {
-                Frame::Goodbye { reason: reason.replace(char::is_control, " ") }
+            Head::PreviousGoodbye(text) => {
+                Frame::Goodbye { reason: previous::reason_of(one_line(&text)) }
             }
+            Head::Goodbye(coded) => Frame::Goodbye { reason: coded.into() },
             Head::Ping => Frame::Ping,
             Head::Probe(probe) => Frame::Probe(probe),
             Head::ProbeDetails(details) => Frame::ProbeDetails(details),
@@ -255,12 +262,16 @@ pub(crate) fn write_removed(out: &mut BytesMut, by: Index) {
     write_frame(out, &Head::Removed { by }, &[]);
 }
 
-pub(crate) fn write_goodbye(out: &mut BytesMut, reason: &str) {
-    let mut end = reason.len().min(MAX_REASON);
-    while !reason.is_char_boundary(end) {
-        end -= 1;
+/// Writes a goodbye in the form that the other end understands.
+pub(crate) fn write_goodbye(out: &mut BytesMut, reason: &CloseReason, to: Release) {
+    let mut head = match to {
+        Release::Previous => Head::PreviousGoodbye(previous::sentence_of(reason)),
+        Release::Present => Head::Goodbye(reason.into()),
+    };
+    if let Head::PreviousGoodbye(text) | Head::Goodbye(Coded { text, .. }) = &mut head {
+        text.truncate(text.floor_char_boundary(MAX_REASON));
     }
-    write_frame(out, &Head::Goodbye { reason: reason[..end].into() }, &[]);
+    write_frame(out, &head, &[]);
 }
 
 /// Writes a consensus message, and the entries that it carries.
@@ -301,8 +312,8 @@ mod tests {
     use crate::fleet::init::Intent;
     use crate::fleet::replicas::{Introduction, Placement};
     use crate::raft::Append;
-    use crate::transport::{Complaint, Urgency, WriteRejection};
-    use crate::types::{Entry, Payload, Roster, Term};
+    use crate::transport::{Complaint, Failure, Urgency};
+    use crate::types::{Entry, Payload, Refusal, Roster, Term};
     use proptest::prelude::*;
 
     fn body(write: impl FnOnce(&mut BytesMut)) -> Bytes {
@@ -404,13 +415,8 @@ mod tests {
         assert_eq!(service(Service::Replicated { up_to: Index(5) })[..], [7, 20, 5]);
         let (seq, attempt, used, quota, member) =
             (1, 2, 3, 4, NodeId::new("n").expect("a good name"));
-        let of_node =
-            service(Service::OutOfMemory { seq, attempt, used, quota, member: member.clone() });
+        let of_node = service(Service::OutOfMemory { seq, attempt, used, quota, member });
         assert_eq!(of_node[..], [7, 16, 1, 2, 3, 4, 1, b'n']);
-        let of_client = body(|b| {
-            write_client(b, ClientMessage::OutOfMemory { seq, attempt, used, quota, member })
-        });
-        assert_eq!(of_client[..], [9, 11, 1, 2, 3, 4, 1, b'n']);
     }
 
     #[test]
@@ -427,7 +433,6 @@ mod tests {
         let details = body(|b| write_probe_details(b, ProbeDetails { introduction, addresses }));
         assert_eq!(details[..], [11, 1, 1, b'z', 5, 1, 3, b'h', b':', b'2', 3]);
         let (first, bytes) = (Index(4), Bytes::from_static(b"x"));
-        let why = crate::transport::client_wire::Rejection::AsLeader(WriteRejection::DiskFull);
         let messages = [
             (
                 ClientMessage::Observe { versions: (1, 5), cluster: ClusterId(9), after: first },
@@ -436,7 +441,6 @@ mod tests {
             (ClientMessage::Entries { first, entries: bytes.clone() }, &[9, 13, 4, 1, b'x']),
             (ClientMessage::State { bytes, done: true }, &[9, 14, 1, b'x', 1]),
             (ClientMessage::LedBy { id: None, term: Term(3) }, &[9, 15, 0, 3]),
-            (ClientMessage::Rejected { seq: 1, attempt: 2, why }, &[9, 16, 1, 2, 0, 4]),
         ];
         for (message, encoded) in messages {
             assert_eq!(body(|b| write_client(b, message))[..], *encoded);
@@ -448,7 +452,7 @@ mod tests {
         use crate::transport::{ClientReply, Packed};
         let number = |reply| postcard::to_vec::<ClientReply>(&reply).expect("memory")[0];
         let keys = ClientReply::Keys { revision: 1, keys: Packed::of(&[]) };
-        assert_eq!([keys, ClientReply::Status(Packed::of(&[]))].map(number), [5, 7]);
+        assert_eq!([keys, ClientReply::Status(Bytes::new())].map(number), [5, 9]);
     }
 
     #[test]
@@ -537,21 +541,37 @@ mod tests {
         }
     }
 
+    fn arrived(text: &str) -> [Result<Frame, Malformed>; 2] {
+        let reason = CloseReason::Other(text.into());
+        [Release::Previous, Release::Present]
+            .map(|to| Frame::parse(&body(|b| write_goodbye(b, &reason, to))))
+    }
+
     #[test]
     fn a_reason_is_cut_at_a_character() {
-        let long = "é".repeat(400);
-        let Ok(Frame::Goodbye { reason }) = Frame::parse(&body(|b| write_goodbye(b, &long))) else {
-            panic!()
-        };
-        assert_eq!(reason, "é".repeat(256));
+        let expected = Ok(Frame::Goodbye { reason: CloseReason::Other("€".repeat(170)) });
+        assert_eq!(arrived(&"€".repeat(400)), [expected.clone(), expected]);
     }
 
     #[test]
     fn a_reason_is_one_line() {
-        let frame =
-            Frame::parse(&body(|b| write_goodbye(b, "bye\n2026-01-01 ERROR all is lost\u{1b}[2J")));
-        let reason = "bye 2026-01-01 ERROR all is lost [2J".into();
-        assert_eq!(frame, Ok(Frame::Goodbye { reason }));
+        let reason = CloseReason::Other("bye 2026-01-01 ERROR all is lost [2J".into());
+        let expected = Ok(Frame::Goodbye { reason });
+        assert_eq!(
+            arrived("bye\n2026-01-01 ERROR all is lost\u{1b}[2J"),
+            [expected.clone(), expected]
+        );
+    }
+
+    #[test]
+    fn reasons_are_encoded_as_in_the_manual() {
+        let reason = CloseReason::ManyClients { limit: 3 };
+        assert_eq!(body(|b| write_goodbye(b, &reason, Release::Present))[..4], [12, 5, 1, 3]);
+        let why = Refusal::AccessDenied { why: "w".into() };
+        let session = |failure| body(|b| write_client(b, ClientMessage::Session(Err(failure))));
+        assert_eq!(session(Failure::Unknown)[..], [9, 6, 1, 0]);
+        assert_eq!(session(Failure::Unable(why.clone()))[..4], [9, 6, 1, 3]);
+        assert_eq!(session(Failure::Refused(why))[..], [9, 6, 1, 4, 18, 2, 1, b'w', 1, b'w', 0]);
     }
 
     proptest! {

@@ -15,7 +15,6 @@ use crate::types::{Address, CLUSTER_OF_ALONE, FileName, ID_OF_ALONE, NodeId};
 pub use doubt::Doubt;
 pub use fault::Fault;
 pub use hindrance::Hindrance;
-pub(crate) use link::PUT_BACK;
 pub use link::{CloseReason, DialError};
 pub use obstacle::Obstacle;
 
@@ -37,34 +36,7 @@ impl Error {
     /// refused for a temporary reason. Returns `false` for [`Error::Unknown`], because the first
     /// call may have taken effect.
     pub fn is_retryable(&self) -> bool {
-        match self {
-            Error::Refused(
-                Refusal::Overloaded { .. }
-                | Refusal::NoQuorum { .. }
-                | Refusal::NotAdmitted { .. }
-                | Refusal::LogFull { .. }
-                | Refusal::OutOfMemory { .. }
-                | Refusal::DiskFull
-                | Refusal::NoRoom { .. }
-                | Refusal::SessionEnded
-                | Refusal::Contended { .. }
-                | Refusal::Blocked { .. }
-                | Refusal::NotYet { .. }
-                | Refusal::ByNode { is_temporary: true, .. }
-                | Refusal::MembershipBusy { .. },
-            ) => true,
-            Error::Refused(Refusal::NotChanged { why }) => matches!(
-                why,
-                Obstacle::NotReached { .. }
-                    | Obstacle::NotCaughtUp { .. }
-                    | Obstacle::NoMajority { .. }
-                    | Obstacle::Undone { .. }
-            ),
-            Error::Refused(Refusal::NotTransferred { why }) => {
-                !matches!(why, Hindrance::NotAMember { .. })
-            }
-            Error::Refused(_) | Error::Unknown(_) => false,
-        }
+        matches!(self, Error::Refused(why) if why.is_temporary())
     }
 }
 
@@ -108,7 +80,7 @@ pub enum Refusal {
     /// A key, a value or a batch is longer than allowed, or a range has more keys than a
     /// transaction can read.
     TooLarge {
-        /// `key`, `value`, `batch` or `range`.
+        /// What is too large, for example `key`, `value`, `batch` or `range`.
         what: &'static str,
         /// Its size in bytes. Of a range, the keys that were found until the limit was passed.
         size: usize,
@@ -145,8 +117,8 @@ pub enum Refusal {
     Damaged(Damage),
     /// The cluster ended the session of this node before the write was applied.
     SessionEnded,
-    /// The cluster takes no such write yet. Only during an upgrade: the first count or append of a
-    /// cluster is refused unless the leader knows that every member understands it.
+    /// The cluster takes no such write yet. Only during an upgrade: the first write of a new kind
+    /// is refused unless the leader knows that every member understands it.
     #[doc(alias = "upgrade")]
     NotYet {
         /// The nodes that are in the way, and why.
@@ -201,7 +173,8 @@ pub enum Refusal {
         /// Reason, and what to do.
         why: String,
     },
-    /// The node that this client uses has refused the request.
+    /// The request was refused for a reason without a variant of its own. A node of another release
+    /// can also give its clients any reason in this form.
     ByNode {
         /// Reason, in the words of the node.
         why: String,
@@ -248,25 +221,50 @@ pub enum Refusal {
         /// What blocks it, and what to do.
         why: &'static str,
     },
+    /// The nodes do not allow this client the call: it may not read or write these keys, or every
+    /// node refuses its connection ([`Config::clients`](crate::Config::clients)).
+    #[doc(alias = "permission")]
+    #[doc(alias = "forbidden")]
+    #[non_exhaustive]
+    AccessDenied {
+        /// What is denied, by which node, and what to do.
+        why: String,
+    },
 }
 
 impl Refusal {
+    /// Returns `true` if the same call can succeed later.
+    pub(crate) fn is_temporary(&self) -> bool {
+        match self {
+            Refusal::Overloaded { .. }
+            | Refusal::NoQuorum { .. }
+            | Refusal::NotAdmitted { .. }
+            | Refusal::LogFull { .. }
+            | Refusal::OutOfMemory { .. }
+            | Refusal::DiskFull
+            | Refusal::NoRoom { .. }
+            | Refusal::SessionEnded
+            | Refusal::Contended { .. }
+            | Refusal::Blocked { .. }
+            | Refusal::NotYet { .. }
+            | Refusal::ByNode { is_temporary: true, .. }
+            | Refusal::MembershipBusy { .. } => true,
+            Refusal::NotChanged { why } => matches!(
+                why,
+                Obstacle::NotReached { .. }
+                    | Obstacle::NotCaughtUp { .. }
+                    | Obstacle::NoMajority { .. }
+                    | Obstacle::Undone { .. }
+            ),
+            Refusal::NotTransferred { why } => !matches!(why, Hindrance::NotAMember { .. }),
+            _ => false,
+        }
+    }
+
     /// Returns `false` if other writes are refused for the same reason.
     pub(crate) fn concerns_one_write(&self) -> bool {
-        matches!(
-            self,
-            Refusal::NotYet { .. }
-                | Refusal::TooLarge { .. }
-                | Refusal::OutOfMemory { .. }
-                | Refusal::ByNode { is_temporary: false, .. }
-        )
+        matches!(self, Refusal::NotYet { .. } | Refusal::OutOfMemory { .. }) || !self.is_temporary()
     }
-}
-
-impl Refusal {
-    /// How the reason of `NoQuorum` begins if the nodes do not let a client in. Programs rely on
-    /// that variant, but people would be misled.
-    pub(crate) const NO_ACCESS: &str = "access denied";
 }
 
 impl fmt::Display for Refusal {
@@ -283,7 +281,6 @@ impl fmt::Display for Refusal {
             Refusal::TooLarge { what, size, limit } => {
                 write!(f, "the {what} has {size} bytes, and the limit is {limit}")
             }
-            Refusal::NoQuorum { why } if why.starts_with(Refusal::NO_ACCESS) => f.write_str(why),
             Refusal::NoQuorum { why } => write!(f, "no quorum: {why}"),
             Refusal::LogFull { limit } => {
                 write!(f, "the log holds all the {limit} bytes that `logBytes` allows; reads go on")
@@ -332,7 +329,7 @@ impl fmt::Display for Refusal {
                 f.write_str("the range ends before it starts: exchange its bounds")
             }
             Refusal::NotInitialized { why } => write!(f, "no cluster was started: {why}"),
-            Refusal::ByNode { why, .. } => f.write_str(why),
+            Refusal::ByNode { why, .. } | Refusal::AccessDenied { why } => f.write_str(why),
             Refusal::Stopped => f.write_str("the node was stopped"),
             Refusal::Halted(fault) => write!(f, "the node has halted: {fault}"),
             Refusal::OutOfMemory { used, quota, member } => write!(

@@ -65,6 +65,7 @@ impl Description {
             linked: true,
             trouble: None,
             disk_full: false,
+            has_lost_entries: false,
             quota_bytes: None,
             matched: None,
             heard: None,

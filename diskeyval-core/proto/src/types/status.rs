@@ -319,6 +319,9 @@ pub struct MemberStatus {
     pub trouble: Option<String>,
     /// `true` if its disk is full, as far as this node knows.
     pub disk_full: bool,
+    /// It has lost log entries that it had acknowledged. `trouble` says so to people.
+    #[serde(skip)]
+    pub(crate) has_lost_entries: bool,
     /// Its quota in bytes, if it has reported one. The least quota of the members limits
     /// [`state_bytes`](Status::state_bytes).
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,6 +1,6 @@
-//! The binary form of a status, for flight recordings and remote clients. `Status` itself
-//! serializes for people, and cannot be read back. These types are part of both formats, so later
-//! fields are skipped here.
+//! The binary form of a status in flight recordings of version 1, and in the messages of 0.2.0.
+//! `Status` itself serializes for people, and cannot be read back. These types are a stored format,
+//! so later fields are skipped here.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -10,8 +10,8 @@ use core::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{
-    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies,
-    MemberRole, MemberStatus, NodeId, RaftRole, RevisionAges, SlowDisks, Standing, Status, Term,
+    Certificates, ClusterId, DiscoveryStatus, Incarnation, Index, Latencies, MemberRole,
+    MemberStatus, NodeId, RaftRole, RevisionAges, Standing, Status, Term,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -74,7 +74,7 @@ pub(crate) struct StoredStatus {
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Standing")]
-enum StoredStanding {
+pub(crate) enum StoredStanding {
     Opening,
     Damaged(String),
     Founding(String),
@@ -99,7 +99,7 @@ pub(crate) enum StoredRole {
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "MemberRole")]
-enum StoredPart {
+pub(crate) enum StoredPart {
     Voter,
     Incoming,
     Outgoing,
@@ -118,6 +118,8 @@ struct StoredMember {
     linked: bool,
     trouble: Option<String>,
     disk_full: bool,
+    #[serde(skip)]
+    has_lost_entries: bool,
     #[serde(skip)]
     quota_bytes: Option<usize>,
     matched: Option<Index>,
@@ -143,95 +145,27 @@ struct StoredMember {
 #[derive(Serialize, Deserialize)]
 struct Listed(#[serde(with = "StoredMember")] MemberStatus);
 
+/// This form has no field for `has_lost_entries`, and stores this trouble in its place.
+const LOST_ENTRIES: &str = "its directory was restored from an older copy, or has lost writes, so \
+                            it does not count in this term: stop it, move its directory away, and \
+                            start it again with an empty one";
+
 fn write_members<S: Serializer>(
     members: &[MemberStatus],
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(members.iter().cloned().map(Listed))
+    serializer.collect_seq(members.iter().cloned().map(|mut member| {
+        if member.has_lost_entries {
+            member.trouble = Some(LOST_ENTRIES.into());
+        }
+        Listed(member)
+    }))
 }
 
 fn read_members<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<MemberStatus>, D::Error> {
-    Ok(Vec::<Listed>::deserialize(deserializer)?.into_iter().map(|member| member.0).collect())
-}
-
-/// What a client needs beyond [`StoredStatus`] to find the same problems as its node.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct StatusSupplement {
-    /// In the order of the members.
-    zones: Vec<Option<String>>,
-    discovery: Option<Discovered>,
-    slow: SlowDisks,
-}
-
-#[derive(Serialize, Deserialize)]
-struct Discovered(#[serde(with = "StoredDiscovery")] DiscoveryStatus);
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "DiscoveryStatus")]
-struct StoredDiscovery {
-    addresses: Vec<String>,
-    decisions: Vec<String>,
-    obstacles: Vec<String>,
-    voters: usize,
-    other_cluster: Option<String>,
-}
-
-impl StatusSupplement {
-    pub(crate) fn of(status: &Status) -> StatusSupplement {
-        StatusSupplement {
-            zones: status.members.iter().map(|member| member.zone.clone()).collect(),
-            discovery: status.discovery.clone().map(Discovered),
-            slow: status.latencies.slow.clone(),
-        }
-    }
-
-    pub(crate) fn add_to(self, mut status: Status) -> Status {
-        status.members.iter_mut().zip(self.zones).for_each(|(member, zone)| member.zone = zone);
-        status.discovery = self.discovery.map(|discovered| discovered.0);
-        status.latencies.slow = self.slow;
-        status
-    }
-}
-
-/// What a client needs beyond [`StatusSupplement`] to show hosts, secrets and holders as its node
-/// does.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct ReplicaDetails {
-    /// The host name and the secrets, in the order of the members.
-    members: Vec<(Option<String>, Vec<String>)>,
-    observers: Vec<(NodeId, Description)>,
-    are_secrets_settled: bool,
-    handovers: alloc::collections::BTreeMap<u64, u64>,
-}
-
-impl ReplicaDetails {
-    pub(crate) fn of(status: &Status) -> ReplicaDetails {
-        ReplicaDetails {
-            members: status
-                .members
-                .iter()
-                .map(|one| (one.host_name.clone(), one.secrets.clone()))
-                .collect(),
-            observers: status
-                .observers
-                .iter()
-                .map(|one| (one.node_id.clone(), Description::of(one)))
-                .collect(),
-            are_secrets_settled: status.activity.are_secrets_settled,
-            handovers: status.activity.handovers.clone(),
-        }
-    }
-
-    pub(crate) fn add_to(self, mut status: Status) -> Status {
-        status
-            .members
-            .iter_mut()
-            .zip(self.members)
-            .for_each(|(member, told)| (member.host_name, member.secrets) = told);
-        status.observers =
-            self.observers.into_iter().map(|(id, told)| told.into_observer(id)).collect();
-        (status.activity.are_secrets_settled, status.activity.handovers) =
-            (self.are_secrets_settled, self.handovers);
-        status
-    }
+    let members = Vec::deserialize(deserializer)?.into_iter().map(|Listed(member)| MemberStatus {
+        has_lost_entries: member.trouble.as_deref() == Some(LOST_ENTRIES),
+        ..member
+    });
+    Ok(members.collect())
 }

@@ -57,6 +57,7 @@ fn is_permanent(why: &Refusal) -> bool {
         | Refusal::ReversedRange
         | Refusal::NotInitialized { .. }
         | Refusal::Codec { .. }
+        | Refusal::AccessDenied { .. }
         | Refusal::NotFetched => true,
         Refusal::ByNode { is_temporary, .. } => !is_temporary,
         Refusal::Overloaded { .. }

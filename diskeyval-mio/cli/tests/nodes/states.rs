@@ -121,7 +121,7 @@ impl Fixture {
         let own = format!("{}: ", node.local_addr());
         match said.split("; ").find_map(|part| part.strip_prefix(&own)).unwrap_or_default() {
             why if why.contains("it is an observer") => "redirected".into(),
-            why if why.contains("serves no clients") || why.contains("the node stops") => {
+            why if why.contains("serves no clients") || why.contains("the node is stopping") => {
                 "refused".into()
             }
             _ if TcpStream::connect(node.local_addr()).is_err() => CLOSED.into(),

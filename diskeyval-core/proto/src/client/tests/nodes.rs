@@ -72,7 +72,7 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
     };
     assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 8, .. })));
     assert!(
-        matches!(first_frame(old), Frame::Goodbye { reason } if reason.contains("upgrade the older program"))
+        matches!(first_frame(old), Frame::Goodbye { reason } if reason.to_string().contains("upgrade the older program"))
     );
 }
 

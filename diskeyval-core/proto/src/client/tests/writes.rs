@@ -92,7 +92,7 @@ fn a_write_beyond_the_largest_frame_is_refused_and_disturbs_no_other() {
     let Answer::Batched(Err(Error::Refused(why))) = cluster.answer_to(large) else {
         panic!("it is refused")
     };
-    assert!(alloc::format!("{why}").contains("or 1048576 for a value"), "{why}");
+    core::assert_matches!(why, Refusal::TooLarge { what: "write", size, .. } if size > 3 << 20);
     assert!(
         [before, after]
             .into_iter()

@@ -1,7 +1,7 @@
 //! What each remote client may read and write.
 
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use crate::mutants::mutate;
 use crate::requests::check_bounds;
 use crate::text;
 use crate::types::{
-    Action, Condition, ConnId, KeyRange, Level, Op, Operations, prefix_of_appended,
+    Action, Condition, ConnId, KeyRange, Level, Op, Operations, Refusal, prefix_of_appended,
 };
 
 /// How many bytes of a key a refusal quotes.
@@ -27,40 +27,43 @@ impl Server<'_> {
 
     /// Returns an error if a client may not read this range, or if a bound of the range is too
     /// long.
-    pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
+    pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), Refusal> {
         // A watch and a scan of several pages keep their range.
-        check_bounds(range.start(), range.end(), self.limits)
-            .map_err(|refusal| refusal.to_string())?;
+        check_bounds(range.start(), range.end(), self.limits)?;
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         let covers_range = |prefix: &str| {
             range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())))
         };
         if !self.transport.clients.access_of(name).any(|access| covers_range(&access.prefix)) {
-            return Err(format!("the client {name} may not read these keys here"));
+            return denied(format!("the client {name} may not read these keys here"));
         }
         Ok(())
     }
 
     /// Returns the prefixes of the keys that a client may change.
-    pub(super) fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, String> {
+    pub(super) fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, Refusal> {
         let Some(name) = self.restricted_name(conn) else { return Ok(Vec::new()) };
         let writable = self.transport.clients.access_of(name).filter(|access| !access.read_only);
         let prefixes: Vec<&str> = writable.map(|access| &access.prefix[..]).collect();
         if prefixes.is_empty() {
-            return Err(format!("the client {name} may not write here"));
+            return denied(format!("the client {name} may not write here"));
         }
         Ok(prefixes)
     }
 
     /// Returns an error if a client may not make one of these operations.
-    pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
+    pub(super) fn check_writes(
+        &self,
+        conn: ConnId,
+        operations: &Operations,
+    ) -> Result<(), Refusal> {
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         let is_for_nodes = |op: Op| {
             matches!(op.action, Action::Patch(..))
                 || matches!(op.condition, Some(Condition::AbsentSince(_)))
         };
         if operations.level > Level::Two && operations.iter().any(is_for_nodes) {
-            return Err("only nodes write operations of level 3".into());
+            return denied("only nodes write operations of level 3".into());
         }
         if self
             .transport
@@ -91,7 +94,7 @@ impl Server<'_> {
             if !is_allowed {
                 // The key of a lock is not its name, so the operator needs it for the rule.
                 let key = text::escape(&key[..key.len().min(MAX_QUOTED_KEY)]);
-                return Err(format!(
+                return denied(format!(
                     "the client {name} may not write \"{key}\": it may only write keys that begin \
                      with {access:?} here"
                 ));
@@ -99,6 +102,10 @@ impl Server<'_> {
         }
         Ok(())
     }
+}
+
+fn denied<T>(why: String) -> Result<T, Refusal> {
+    Err(Refusal::AccessDenied { why })
 }
 
 /// Returns the keys that a check reads. A check without a condition is left out: it is a note of

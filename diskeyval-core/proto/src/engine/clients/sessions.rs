@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Asked, Clients, Server, forbidden};
+use super::{Asked, Clients, Server, unable};
 use crate::mutants::mutate;
 use crate::transport::{ClientMessage, Failure};
 use crate::types::{
@@ -35,7 +35,7 @@ impl Clients {
         let action = session.map_or(LeaseAction::Grant(ttl), LeaseAction::Renew);
         // A client that may only read needs no session.
         if let Err(why) = server.prefixes_to_write(conn) {
-            return server.answer_session(conn, Err(forbidden(why)));
+            return server.answer_session(conn, Err(Failure::Refused(why)));
         }
         if session.is_some_and(|session| server.kv.expiries().has_keys(session)) {
             // It is a lease. A client that has come from another cluster can take it for its
@@ -87,9 +87,7 @@ impl Server<'_> {
         session: LeaseId,
     ) -> Result<Option<LeaseId>, Failure> {
         if self.previous_sessions(conn).into_iter().any(|previous| previous < session) {
-            return Err(Failure::Unable(
-                "the session of the former process has not ended yet".into(),
-            ));
+            return Err(unable("the session of the former process has not ended yet"));
         }
         Ok(Some(session))
     }

@@ -1,7 +1,6 @@
 //! What a node that is no member can achieve with its certificate. It claims to know newer members,
 //! becomes a provisional peer, and sends false messages.
 
-use alloc::string::ToString;
 use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -108,7 +107,7 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
             configuration: NEWER,
         }))),
         encode(|out| wire::write_removed(out, Index(u64::MAX))),
-        forge::goodbye(&CloseReason::Superseded.to_string()),
+        forge::goodbye(&CloseReason::Superseded),
     ];
     for (conn, lie) in (1..).zip(&lies) {
         connect(&mut node, conn, "stranger");
@@ -130,7 +129,7 @@ fn a_goodbye_before_the_hello_cannot_replace_a_node() {
     let mut node = Node::start(settings(&[]), Folder::default(), 1);
     node.set("k", 1).expect("it leads");
     connect(&mut node, 1, "n2");
-    let bytes = forge::goodbye(&CloseReason::Superseded.to_string());
+    let bytes = forge::goodbye(&CloseReason::Superseded);
     node.inputs.push(Input::Received { conn: ConnId(1), bytes });
     node.settle();
     assert_eq!(node.halted, None);

@@ -6,7 +6,6 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use crate::bootstrap::BootstrapStatus;
-use crate::client::Uplink;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::engine::parts::Belonging;
@@ -175,6 +174,7 @@ fn as_observed(
     for member in members.iter_mut().filter(|member| member.node_id != engine.own.id) {
         member.linked = linked_member == Some(&member.node_id);
         member.trouble = None;
+        member.has_lost_entries = false;
         let Some(known) = reported.iter().find(|known| known.node_id == member.node_id).cloned()
         else {
             continue;
@@ -238,6 +238,8 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             engine.peer_facts.lag_of(id, &engine.raft, &engine.transport)
         }
     };
+    // A later leader may have accepted the node with its present log.
+    let has_lost_entries = engine.transport.has_lost_entries && !engine.raft.has_living_leader();
     let own = MemberStatus {
         node_id: engine.own.id.clone(),
         part: own_part,
@@ -246,9 +248,8 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             .map_or_else(|| engine.own.description.address.clone(), ToString::to_string),
         seat: admitted_incarnation(&engine.own.id),
         linked: true,
-        // A later leader may have accepted the node with its present log.
-        trouble: (engine.transport.has_lost_entries && !engine.raft.has_living_leader())
-            .then(|| PUT_BACK.into()),
+        trouble: has_lost_entries.then(|| PUT_BACK.into()),
+        has_lost_entries,
         disk_full: engine.raft.is_disk_full(&engine.own.id),
         quota_bytes: engine.state.quota.in_force(),
         matched: engine.raft.is_leader().then_some(last.index),
@@ -269,12 +270,13 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             (Some(bound), Some(linked)) => bound != linked,
             (_, _) => false,
         };
+        let has_lost_entries = !is_other_incarnation && engine.raft.has_lost_entries(peer.id);
         let trouble = if is_other_incarnation {
-            Some("it lost its data, and is not admitted yet")
-        } else if engine.raft.has_lost_entries(peer.id) {
-            Some(PUT_BACK)
+            Some("it lost its data, and is not admitted yet".into())
+        } else if has_lost_entries {
+            Some(PUT_BACK.into())
         } else if !peer.linked {
-            Some(peer.trouble.unwrap_or("not reached yet"))
+            Some(peer.describe_trouble())
         } else {
             None
         };
@@ -287,7 +289,8 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
                 .map_or_else(String::new, ToString::to_string),
             seat,
             linked: peer.linked,
-            trouble: trouble.map(ToString::to_string),
+            trouble,
+            has_lost_entries,
             disk_full: engine.raft.is_disk_full(peer.id),
             quota_bytes: engine.state.quota.of_peer(peer.id),
             matched: progress.map(|progress| progress.matched),
@@ -418,7 +421,7 @@ pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
             why: engine
                 .observer
                 .disk_obstacle(engine.facts())
-                .or(engine.observer.uplink().map(Uplink::obstacles))
+                .or(engine.observer.uplink().map(|uplink| uplink.obstacles().to_string()))
                 .unwrap_or_default(),
         },
         Standing::Waiting(why) | Standing::Removed(why) => Refusal::NotAdmitted { why },

@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::*;
 use crate::explain::problems::{problems, tolerated_failures};
-use crate::types::{DiscoveryStatus, StatusSupplement};
+use crate::types::DiscoveryStatus;
 
 fn listed(status: &Status) -> Vec<String> {
     problems(status)
@@ -279,17 +279,13 @@ fn an_observer_needs_one_link_and_blames_no_member() {
 }
 
 #[test]
-fn the_supplement_gives_a_client_the_problems_of_its_node() {
+fn a_client_finds_the_problems_of_its_node() {
     let mut status = discovering(1);
     place(&mut status, &["a", "b", "a"]);
     discovery(&mut status).other_cluster = Some("there are two".into());
     status.latencies.slow.fsync = Some(LONG);
-    let bytes = postcard::to_vec(&StatusSupplement::of(&status)).expect("bytes");
-    let supplement: StatusSupplement = postcard::from_bytes(&bytes).expect("a supplement");
-    assert_eq!(
-        kinds(&supplement.add_to(node(1))),
-        ["two_clusters", "slow_disk", "majority_in_zone"]
-    );
+    let at_client = crate::transport::ClientReply::of_status(status).status().expect("a status");
+    assert_eq!(kinds(&at_client), ["two_clusters", "slow_disk", "majority_in_zone"]);
 }
 
 #[test]

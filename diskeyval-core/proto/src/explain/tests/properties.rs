@@ -35,6 +35,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             linked,
             trouble,
             disk_full,
+            has_lost_entries: false,
             quota_bytes: None,
             version: None,
             lag: None,

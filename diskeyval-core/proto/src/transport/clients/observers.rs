@@ -12,6 +12,7 @@ use bytes::{Bytes, BytesMut};
 use super::{ClientLink, ClientLinks, MOST_UNSENT};
 use crate::fleet::replicas::MAX_ADDRESSES;
 use crate::identity::Identity;
+use crate::transport::Release;
 use crate::transport::Transport;
 use crate::transport::client_wire::{CLIENT_VERSIONS, ClientMessage};
 use crate::transport::wire::write_client;
@@ -134,6 +135,10 @@ impl Transport {
         let Some(who) = self.links.get(&conn).map(|link| link.who.clone()) else { return Ok(()) };
         let version =
             self.common_version(Identity::Node(who), versions, self.lowest_observer_version())?;
+        let release = Release::of_client(version);
+        if let Some(link) = self.links.get_mut(&conn) {
+            link.release = release;
+        }
         self.clients.observers.refusal.clone().map_or(Ok(()), Err)?;
         if let Some(ours) = self.hello.cluster.filter(|ours| *ours != cluster) {
             return Err(CloseReason::OtherCluster { theirs: cluster, ours });
@@ -145,6 +150,7 @@ impl Transport {
         let feed = Some(Feed { version, after, leader: None, description: Description::default() });
         let link = ClientLink {
             decoder: link.cutter,
+            release,
             feed,
             ..ClientLink::new(&link.who.to_string(), self.now)
         };

@@ -1,6 +1,6 @@
 //! Links with a damaged node at one end.
 
-use alloc::string::ToString;
+use crate::transport::Trouble;
 
 use super::super::tests::{carry, connect, end, id};
 use super::super::{Delivery, PeerState, Service};
@@ -32,7 +32,7 @@ fn linked(cluster: Option<ClusterId>) -> (Endpoint, Endpoint) {
     (a, b)
 }
 
-fn heard(end: &Endpoint) -> (bool, Option<&str>, PeerState) {
+fn heard(end: &Endpoint) -> (bool, Option<&Trouble>, PeerState) {
     let peer = end.transport.peers().next().expect("one peer");
     (peer.linked, peer.trouble, peer.state)
 }
@@ -45,7 +45,7 @@ fn a_link_to_a_damaged_node_carries_no_consensus() {
         matches!(&deliveries[..], [Delivery::UpDamaged(peer)] if *peer == id("b")),
         "{deliveries:?}"
     );
-    assert_eq!(heard(&a), (false, Some(DAMAGED), PeerState::InCluster(ClusterId(7))));
+    assert_eq!(heard(&a), (false, Some(&Trouble::Damaged), PeerState::InCluster(ClusterId(7))));
     assert!(!a.transport.is_linked(&id("b")) && b.transport.is_linked(&id("a")));
 }
 
@@ -100,7 +100,7 @@ fn a_reset_node_closes_its_links_and_returns_with_a_new_incarnation() {
     let (mut a, mut b) = linked(Some(ClusterId(7)));
     b.transport.restart(9, CloseReason::Starting);
     carry(&mut b, &mut a, ConnId(1));
-    assert_eq!(a.closed(ConnId(1)), Some(CloseReason::Goodbye(CloseReason::Starting.to_string())));
+    assert_eq!(a.closed(ConnId(1)), Some(CloseReason::Goodbye(CloseReason::Starting.into())));
     assert_eq!(b.transport.deadline(), None);
     b.transport.set_ready(Incarnation(5));
     let hello = &b.transport.hello;

@@ -1,15 +1,12 @@
 //! Reasons for closed connections and failed dials.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use core::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::types::{ClusterId, Incarnation, Index, NodeId};
-
-/// End of the goodbye message to a node that has lost acknowledged entries. The receiver compares
-/// it, so this text is part of the wire protocol.
-pub(crate) const PUT_BACK: &str = "and no longer holds it: its storage was put back or lost";
+use crate::types::{Address, ClusterId, Incarnation, Index, NodeId};
 
 /// Reason why a connection was closed or refused.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -119,7 +116,8 @@ pub enum CloseReason {
     /// This node is stopping.
     Stopping,
     /// The peer closed the connection and gave this reason.
-    Goodbye(String),
+    #[serde(serialize_with = "write_text", deserialize_with = "read_text")]
+    Goodbye(Box<CloseReason>),
     /// The connection broke, with this error.
     Broken(String),
     /// The node belongs to a cluster that was not recovered or restored from that of this client.
@@ -132,6 +130,25 @@ pub enum CloseReason {
     },
     /// The node has found no cluster, and waits for an operator.
     NoCluster,
+    /// The directory of the peer is a copy of that of a running node.
+    Cloned {
+        /// Address of that node.
+        original: Address,
+    },
+    /// One end refused the certificate or the TLS protocol of the other, after the handshake had
+    /// ended at this end. The text says which end refused what, and what to do.
+    Tls(String),
+    /// A reason in a [`Goodbye`](CloseReason::Goodbye) that this release knows only as text.
+    Other(String),
+}
+
+// A recording has the reason in a goodbye as text, so that no file can nest reasons without end.
+fn write_text<S: Serializer>(why: &CloseReason, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(why)
+}
+
+fn read_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<CloseReason>, D::Error> {
+    Ok(CloseReason::Other(String::deserialize(deserializer)?).into())
 }
 
 impl CloseReason {
@@ -140,10 +157,6 @@ impl CloseReason {
         matches!(self, CloseReason::ClusterName { .. } | CloseReason::OtherCluster { .. })
     }
 }
-
-/// Part of the wire protocol: nodes compare these texts, in every version.
-const SUPERSEDED: &str = "another life of it was given its seat meanwhile";
-const REPLACED: &str = "another connection to the same node is kept";
 
 impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -161,7 +174,6 @@ impl fmt::Display for CloseReason {
             CloseReason::NotServing => f.write_str(
                 "the node serves no clients now: it is not admitted, or knows no leader",
             ),
-            // Clients of all releases know a passing refusal by the end of this text.
             CloseReason::NoCluster => write!(
                 f,
                 "there is no cluster until an operator brings its volumes back, restores a \
@@ -209,28 +221,30 @@ impl fmt::Display for CloseReason {
                 )
             }
             CloseReason::NameInUse { holder } => {
-                write!(f, "its name is in use by a living process (incarnation {holder})")
+                write!(f, "another running process uses its node id (incarnation {holder})")
             }
             CloseReason::Version { theirs } => {
                 write!(
                     f,
-                    "it speaks versions {} to {} of the protocol, and this node none of them: \
+                    "it speaks protocol versions {} to {}, and this node speaks none of them: \
                      upgrade the older program. Nodes before 0.2.0 must go to 0.2.0 first, or \
                      all be stopped and upgraded together",
                     theirs.0, theirs.1
                 )
             }
             CloseReason::Removed => f.write_str("it was removed from this cluster"),
-            CloseReason::Superseded => f.write_str(SUPERSEDED),
+            CloseReason::Superseded => {
+                f.write_str("the cluster has admitted another incarnation of its node id")
+            }
             CloseReason::Renewed => {
                 f.write_str("certificates were renewed, and this connection used the former ones")
             }
-            CloseReason::Replaced => f.write_str(REPLACED),
+            CloseReason::Replaced => f.write_str("another connection to the same node is kept"),
             CloseReason::FrameTooLarge { size, limit } => {
                 write!(f, "a frame of {size} bytes, over the limit of {limit}")
             }
-            CloseReason::Malformed => f.write_str("a frame that cannot be understood"),
-            CloseReason::OutOfPlace => f.write_str("a frame that has no place here"),
+            CloseReason::Malformed => f.write_str("a frame cannot be decoded"),
+            CloseReason::OutOfPlace => f.write_str("a frame is not allowed at this point"),
             CloseReason::Crowded { limit } => {
                 write!(
                     f,
@@ -246,15 +260,22 @@ impl fmt::Display for CloseReason {
                 )
             }
             CloseReason::WentBack { acknowledged } => {
-                write!(f, "it has acknowledged the log up to {acknowledged} {PUT_BACK}")
+                write!(
+                    f,
+                    "it has lost log entries that it had acknowledged, up to {acknowledged}: its \
+                     directory was restored from an older copy, or has lost writes"
+                )
             }
             CloseReason::Silent => f.write_str("it was silent for too long"),
             CloseReason::NotReading => f.write_str("it does not read what is sent to it"),
-            CloseReason::Starting => f.write_str("the node is only just starting"),
-            CloseReason::Stopping => f.write_str("the node stops"),
+            CloseReason::Starting => f.write_str("the node is starting"),
+            CloseReason::Stopping => f.write_str("the node is stopping"),
             CloseReason::Goodbye(why) => write!(f, "it closed: {why}"),
-            // A client wraps the reason of its adapter.
-            CloseReason::Broken(why) if why.starts_with("the connection broke") => f.write_str(why),
+            CloseReason::Cloned { original } => {
+                write!(f, "it is a copy of the process at {original}")
+            }
+            CloseReason::Tls(why) => write!(f, "TLS: {why}"),
+            CloseReason::Other(why) => f.write_str(why),
             CloseReason::Broken(why) => write!(f, "the connection broke: {why}"),
         }
     }
@@ -271,10 +292,17 @@ pub enum DialError {
     Silent,
     /// The host name could not be resolved.
     Unresolved(String),
-    /// The TLS handshake failed. The text says which side refused what, and what to do.
+    /// One end refused the certificate or the TLS protocol of the other. The text says which end
+    /// refused what, and what to do.
     Tls(String),
     /// Any other error, as text.
     Other(String),
+    /// The TLS handshake failed, and neither end refused the other. Most often, another program
+    /// listens at this address.
+    Handshake(String),
+    /// The connection ended during the TLS handshake, without a TLS error. A node that is stopping
+    /// causes that.
+    Interrupted(String),
 }
 
 impl fmt::Display for DialError {
@@ -283,7 +311,9 @@ impl fmt::Display for DialError {
             DialError::Refused => f.write_str("connection refused"),
             DialError::Silent => f.write_str("no answer"),
             DialError::Unresolved(why) => write!(f, "the host name cannot be resolved: {why}"),
-            DialError::Tls(why) => write!(f, "TLS: {why}"),
+            DialError::Tls(why) | DialError::Handshake(why) | DialError::Interrupted(why) => {
+                write!(f, "TLS: {why}")
+            }
             DialError::Other(why) => f.write_str(why),
         }
     }

@@ -129,7 +129,7 @@ async fn take_by_batch(caller: &Caller, seat: String) -> Result<(), Error> {
     if caller.place.node().is_none() {
         match caller.handle.batch(Op::check_count(KeyRange::between(ALLOWED, "z"), 0..=0)).await {
             Ok(_) => caller.blame("H21", "counts keys that it may not read"),
-            Err(error) if error.to_string().contains("may not read") => {
+            Err(Error::Refused(diskeyval_core::Refusal::AccessDenied { .. })) => {
                 caller.cover("ranges: a count is refused for its end")
             }
             Err(_) => {}

@@ -33,7 +33,7 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
     for member in status.members.iter().filter(|member| member.part != MemberRole::Stranger) {
         facts.extend(fields!(member, MemberStatus {
             node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
-            host_name, machine, secrets; own round_trip
+            host_name, machine, secrets, has_lost_entries; own round_trip
         }));
     }
     assert!(

@@ -5,8 +5,8 @@ use std::time::Duration;
 use diskeyval_core::host::certs::{Authority, Issued};
 use diskeyval_core::host::{Added, Swap, WatchEvent};
 use diskeyval_core::{
-    Batch, ClientAccess, ClientConfig, Expect, Expiry, KeyRange, Op, Outcome, Read, Refusal, Scan,
-    Tls,
+    Batch, ClientAccess, ClientConfig, Config, Expect, Expiry, KeyRange, Op, Outcome, Read,
+    Refusal, Scan, Tls,
 };
 
 use super::super::fixture::{Fixture, NAMES, end_all, refused, renew, set, until};
@@ -25,12 +25,19 @@ pub(super) struct Cluster<'f> {
 
 impl<'f> Cluster<'f> {
     pub(super) async fn new(fixture: &'f Fixture<'f>, access: &[ClientAccess]) -> Cluster<'f> {
+        Cluster::with(fixture, |config| config.clients = access.to_vec()).await
+    }
+
+    pub(super) async fn with(
+        fixture: &'f Fixture<'f>,
+        change: impl Fn(&mut Config),
+    ) -> Cluster<'f> {
         let authority = Authority::new("clients").expect("an authority");
         let nodes = fixture
             .found_with(&NAMES, |config| {
                 let issued = authority.issue_node(&config.node_id).expect("a certificate");
                 config.tls = Some(tls(&authority, issued));
-                config.clients = access.to_vec();
+                change(config);
             })
             .await;
         // The first batch needs all members.
@@ -137,7 +144,7 @@ pub(super) async fn rights(fixture: &Fixture<'_>) {
     let cluster = Cluster::new(fixture, &[access("web=app/"), reads]).await;
     let (web, other) = (cluster.client("web"), cluster.client("other"));
     web.set("app/k", "1").await.expect("it may");
-    let is_no_right = |refusal| matches!(refusal, Refusal::ByNode { is_temporary: false, .. });
+    let is_no_right = |refusal| matches!(refusal, Refusal::AccessDenied { .. });
     assert!(is_no_right(refused(web.set("open/k", "1").await)));
     assert!(is_no_right(refused(web.scan(KeyRange::all(), Read::Linearizable).await)));
     assert!(

@@ -1,6 +1,7 @@
 //! Runs the calls at a node, at a client, and at a client that is limited to a prefix, and compares
 //! the results.
 
+mod refusals;
 mod scripts;
 
 use diskeyval_core::ClientAccess;
@@ -34,13 +35,6 @@ const DIFFERENCES: &[Difference] = &[
         "Returns the client's name, which all its replicas share",
     ),
     Difference(
-        &["set"],
-        Who::AllClients,
-        "ok, then ByNode",
-        "The refusal of the node, such as `TooLarge`, is a `ByNode` with its text. So are most \
-         refusals of other calls",
-    ),
-    Difference(
         &["transaction"],
         Who::AllClients,
         "2 runs: Some(b\"w\")",
@@ -49,7 +43,7 @@ const DIFFERENCES: &[Difference] = &[
     Difference(
         &["len", "is_empty"],
         Who::WithPrefix,
-        "ByNode",
+        "AccessDenied",
         "A client with a prefix is refused, since these read all keys. Use `scan`, `count` or \
          `mirror`",
     ),
@@ -104,6 +98,7 @@ pub(super) async fn clients_are_like_nodes(fixture: &Fixture<'_>) {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     end_all(&cluster.nodes).await;
+    refusals::clients_get_the_same_variants(fixture).await;
 }
 
 #[cfg(test)]

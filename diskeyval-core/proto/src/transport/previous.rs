@@ -1,0 +1,63 @@
+//! All that speaks with the release before, 0.2.0: version 7 between nodes, and 8 with clients and
+//! observers. Its sentences and messages become types when they arrive, and the reverse when they
+//! leave. No other file knows their form.
+//!
+//! | What | In 0.2.0 | File |
+//! |---|---|---|
+//! | a goodbye | a sentence, which the receiver compares | `goodbyes.rs` |
+//! | a refusal | a sentence, or one of two messages of its own | `refusals.rs` |
+//! | a status | three structs with fixed fields | `status.rs` |
+
+mod goodbyes;
+mod refusals;
+mod status;
+
+use bytes::BytesMut;
+
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, ClientReply};
+use super::wire::{self, VERSIONS};
+pub(super) use goodbyes::{reason_of, sentence_of};
+pub(super) use refusals::{OutOfMemory, Rejected, refused, unable};
+pub(super) use status::PackedStatus;
+
+/// The release whose messages the other end of a connection understands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Release {
+    /// Also before the hello, when no version is agreed.
+    Previous,
+    Present,
+}
+
+impl Release {
+    /// Returns the release of a version between nodes.
+    pub(super) fn of_node(version: u16) -> Release {
+        if version < VERSIONS.1 { Release::Previous } else { Release::Present }
+    }
+
+    /// Returns the release of a version of clients and observers.
+    pub(crate) fn of_client(version: u16) -> Release {
+        if version < CLIENT_VERSIONS.1 { Release::Previous } else { Release::Present }
+    }
+}
+
+/// Writes a message of a node for a client or an observer of 0.2.0.
+#[cold]
+pub(super) fn write_client(out: &mut BytesMut, message: ClientMessage, is_observer: bool) {
+    if refusals::write(out, &message, is_observer) {
+        return;
+    }
+    let message = match message {
+        ClientMessage::Answer { question, applied, answer: Ok(reply) } => {
+            let reply = match reply.status() {
+                Some(status) => ClientReply::PreviousStatus(PackedStatus::of(status)),
+                None => reply,
+            };
+            ClientMessage::Answer { question, applied, answer: Ok(reply) }
+        }
+        other => other,
+    };
+    wire::write_client(out, message);
+}
+
+#[cfg(test)]
+mod tests;
