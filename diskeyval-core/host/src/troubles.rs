@@ -4,6 +4,7 @@
 //! A lasting state of the node is a problem, which `health` lists. What a caller causes is only
 //! counted, so that no stranger can degrade `health`.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -49,6 +50,7 @@ pub(crate) enum Trouble {
 }
 
 /// What follows from a trouble.
+#[derive(Debug)]
 enum Class {
     /// The node has a problem of the kind `machine` until the trouble ends.
     Lasting,
@@ -58,7 +60,7 @@ enum Class {
     Quiet(Counter),
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 enum Counter {
     ConnectionsTurnedAway,
     HandshakesCut,
@@ -147,7 +149,7 @@ impl Troubles {
 
     /// Sets the description of a lasting trouble. `None` ends it.
     pub(crate) fn set(&self, trouble: Trouble, description: Option<String>) {
-        assert!(matches!(trouble.class(), Class::Lasting), "only a state of the node is a problem");
+        assert_matches!(trouble.class(), Class::Lasting, "only a state of the node is a problem");
         let mut lasting = lock(&self.lasting);
         match description {
             Some(description) => lasting.insert(trouble, description),
@@ -176,7 +178,9 @@ impl Troubles {
 macro_rules! log_trouble {
     ($others:expr, [$($fields:tt)*], $($message:tt)*) => {
         match $others {
-            Some(others) => crate::log::warn!(target: crate::log::INBOUND, $($fields)*, others, $($message)*),
+            Some(others) => {
+                crate::log::warn!(target: crate::log::INBOUND, $($fields)*, others, $($message)*)
+            }
             None => crate::log::debug!(target: crate::log::INBOUND, $($fields)*, $($message)*),
         }
     };

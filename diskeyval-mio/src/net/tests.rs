@@ -27,6 +27,6 @@ diskeyval_sim::socket_tests!(Tested);
 
 #[test]
 fn handshakes_that_have_begun_come_first() {
-    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Tested>(
-    );
+    use diskeyval_sim::conformance::sockets::handshakes;
+    handshakes::handshakes_that_have_begun_come_first::<Tested>();
 }

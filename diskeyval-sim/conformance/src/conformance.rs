@@ -34,8 +34,8 @@
 //! ```
 //!
 //! ```text
-//!  this process                                                 the same program, once for each node
-//!  cases ──▶ cluster.rs ──▶ remote.rs ══ pipes, words.rs ══▶ served.rs ──▶ Adapter::start, Node::ask, Node::stop
+//!  this process                                                 the program of each node
+//!  cases ──▶ cluster.rs ──▶ remote.rs ══ pipes, words.rs ══▶ served.rs ──▶ Adapter, Node
 //!                └────────▶ Proxies   ◀════════ sockets ════════┘
 //! ```
 //!

@@ -122,8 +122,10 @@ impl Driver {
             Ok(Some(end)) => self.begin_end(io, end),
             Err(panic) => {
                 let (node, what) = (&self.ending.shared.about.id, panic_message(&*panic));
-                error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node \
-                    stops");
+                error!(
+                    target: log::TURNS, %node, what,
+                    "the driver has panicked, which is a bug: the node stops"
+                );
                 let crash = StopReason::Halted(Fault::Crashed { why: format!("a panic: {what}") });
                 // Closing the connections may panic again and again. An earlier fault is the better
                 // reason.
@@ -144,12 +146,16 @@ impl Driver {
         let recordings = self.turns.finish_recordings(&end);
         let node = &self.ending.shared.about.id;
         if let connections @ 1.. = self.connections.cut_off {
-            warn!(target: log::CONNECTIONS, %node, connections, "cut off while closing: the other ends did \
-                not close in time");
+            warn!(
+                target: log::CONNECTIONS, %node, connections,
+                "cut off while closing: the other ends did not close in time"
+            );
         }
         if self.disk.as_mut().is_some_and(|disk| !disk.finish(LAST_OPERATIONS)) {
-            warn!(target: log::TURNS, %node, "the disk does not answer: its directory stays in use until it \
-                does");
+            warn!(
+                target: log::TURNS, %node,
+                "the disk does not answer: its directory stays in use until it does"
+            );
         }
         recordings.wait();
         debug!(target: log::TURNS, %node, ?end, "the node has ended");

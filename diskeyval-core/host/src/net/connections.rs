@@ -149,7 +149,10 @@ impl Connections {
     /// Closes a connection after its queued bytes, and tells the engine nothing more of it.
     pub fn close(&mut self, io: &mut dyn Io, conn: ConnId, why: &CloseReason) {
         if let Some(Connection { stage: Stage::Open(_), remote, .. }) = self.table.get(&conn) {
-            debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %why, "closing a connection");
+            debug!(
+                target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %why,
+                "closing a connection"
+            );
             io.close(conn);
             self.enter(conn, Stage::Closing, Some(CLOSING));
         }
@@ -272,8 +275,10 @@ impl Connections {
             (Ok(peer), _) => {
                 let (who, end) =
                     (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
-                debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who, "a connection is \
-                    open");
+                debug!(
+                    target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who,
+                    "a connection is open"
+                );
                 self.inputs.push(Input::Opened { conn, who, origin: *origin });
                 self.admission.handshakes.end(conn);
                 return self.enter(conn, Stage::Open(Box::new((peer, end))), None);

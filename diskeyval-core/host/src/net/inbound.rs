@@ -57,7 +57,8 @@ impl InboundConnections {
             self.accepted += 1;
         } else {
             log_trouble!(
-                self.count(Trouble::NoRoom), [node = %self.node, %from, limit = self.max_connections],
+                self.count(Trouble::NoRoom),
+                [node = %self.node, %from, limit = self.max_connections],
                 "connection refused: too many connections (maxConnections)"
             );
         }
@@ -76,9 +77,10 @@ impl InboundConnections {
     /// (`maxStrangers`).
     pub fn cut(&mut self, from: SocketAddr, newcomer: SocketAddr) {
         log_trouble!(
-            self.count(Trouble::HandshakeCut), [node = %self.node, %from, %newcomer, limit = self.max_strangers],
-            "a connection was cut: too many have not shown their certificate, and it is the oldest that is \
-             silent or stale (maxStrangers)"
+            self.count(Trouble::HandshakeCut),
+            [node = %self.node, %from, %newcomer, limit = self.max_strangers],
+            "a connection was cut: too many have not shown their certificate, and it is the \
+             oldest that is silent or stale (maxStrangers)"
         );
     }
 
@@ -162,7 +164,8 @@ impl AcceptErrors {
 
     fn log_not_accepted(&self, trouble: Trouble, error: &io::Error) {
         log_trouble!(
-            self.troubles.count(trouble, self.clock.now()), [node = %self.node, error = io_error_text(error)],
+            self.troubles.count(trouble, self.clock.now()),
+            [node = %self.node, error = io_error_text(error)],
             "cannot accept connections of {} for now", self.callers
         );
     }
@@ -170,7 +173,8 @@ impl AcceptErrors {
     /// Counts and logs that a caller and the port do not agree on TLS.
     pub(crate) fn tls_failed(&self, error: &io::Error) {
         log_trouble!(
-            self.troubles.count(Trouble::HandshakeRefused, self.clock.now()), [node = %self.node, %error],
+            self.troubles.count(Trouble::HandshakeRefused, self.clock.now()),
+            [node = %self.node, %error],
             "TLS fails with one of the {}", self.callers
         );
     }

@@ -37,10 +37,10 @@ pub fn new_secret() -> Result<String, StartError> {
 
 /// Returns a warning if every user can read this file with a secret.
 pub fn readable_secret_warning(file: &std::fs::Metadata, name: &str) -> Option<String> {
-    #[cfg(unix)]
-    let is_readable = std::os::unix::fs::MetadataExt::mode(file) & 0o004 != 0;
-    #[cfg(not(unix))]
-    let is_readable = false;
+    let is_readable = cfg_select! {
+        unix => std::os::unix::fs::MetadataExt::mode(file) & 0o004 != 0,
+        _ => false,
+    };
     (file.is_file() && is_readable).then(|| {
         format!(
             "every user of this machine can read the secret, and so act as a node: `chmod o-r \

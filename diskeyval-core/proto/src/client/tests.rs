@@ -6,6 +6,7 @@ mod pages;
 mod ranges;
 
 use alloc::boxed::Box;
+use core::assert_matches;
 mod writes;
 
 use alloc::collections::BTreeMap;
@@ -379,10 +380,10 @@ fn a_client_reads_and_writes_like_a_program_of_the_node() {
     };
     assert_eq!(actual, revision);
     let swapped = cluster.answer(swap(Expect::Revision(revision)));
-    assert!(matches!(swapped, Answer::Written(Ok(Outcome::Swapped { .. }))));
+    assert_matches!(swapped, Answer::Written(Ok(Outcome::Swapped { .. })));
     assert_eq!(cluster.get("k").as_deref(), Some("2"));
     let deleted = cluster.answer(Request::Write(Command::delete("k")));
-    assert!(matches!(deleted, Answer::Written(Ok(Outcome::Deleted { found: true, .. }))));
+    assert_matches!(deleted, Answer::Written(Ok(Outcome::Deleted { found: true, .. })));
     assert_eq!(cluster.get("k"), None);
     assert_eq!(
         cluster.batch([Op::add("n", 1), Op::add("n", 2)]).ok(),
@@ -429,7 +430,7 @@ fn a_client_moves_on_when_its_node_is_gone_or_cut_off() {
         panic!()
     };
     let why = error.to_string();
-    assert!(matches!(error, Error::Refused(Refusal::NoQuorum { .. })), "{why}");
+    assert_matches!(error, Error::Refused(Refusal::NoQuorum { .. }), "{why}");
     assert!(why.contains("connection refused") && why.contains("serves no clients now"), "{why}");
 }
 
@@ -443,7 +444,7 @@ fn a_write_is_in_doubt_if_its_session_ends_before_the_answer() {
     cluster.is_mute = true;
     cluster.cut();
     let Answer::Batched(Err(error)) = cluster.answer_to(ticket) else { panic!() };
-    assert!(matches!(error, Error::Unknown(_)), "{error}");
+    assert_matches!(error, Error::Unknown(_));
     cluster.is_mute = false;
     cluster.run(Duration::from_secs(2));
     let sum: i64 = cluster.get("n").expect("it is there").parse().expect("a number");
@@ -483,7 +484,7 @@ fn a_client_does_only_what_it_is_allowed_to() {
     }
     let scan =
         |range: KeyRange| Request::Scan { scan: Box::new(range.into()), read: Read::Linearizable };
-    assert!(matches!(cluster.answer(scan(KeyRange::all())), Answer::Scanned(Err(_))));
+    assert_matches!(cluster.answer(scan(KeyRange::all())), Answer::Scanned(Err(_)));
     let Answer::Scanned(Ok(page)) = cluster.answer(scan(KeyRange::prefix("jobs/"))) else {
         panic!()
     };
@@ -493,12 +494,12 @@ fn a_client_does_only_what_it_is_allowed_to() {
     assert_eq!(cluster.get("k"), None);
     let error = cluster.batch(Op::set("k", "a")).expect_err("it may not");
     assert!(error.to_string().contains("may not write here") && !error.is_retryable(), "{error}");
-    core::assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
+    assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
 
     let mut cluster = Cluster::new("web", &[access("other")]);
     let error = cluster.batch(Op::set("k", "a")).expect_err("it may nothing");
     assert!(error.to_string().contains("--allow-client") && !error.is_retryable(), "{error}");
-    core::assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
+    assert_matches!(error, Error::Refused(Refusal::AccessDenied { .. }));
 
     // A node that is down may have other rules when it returns.
     cluster.world.nodes[0].engine = None;
@@ -514,7 +515,7 @@ fn a_node_of_the_release_before_refuses_in_words() {
     cluster.run(Duration::from_secs(5));
     let mut refusal = |is_at_old_node| {
         cluster.connect_to(|node| (node == 2) == is_at_old_node);
-        core::assert_matches!(cluster.answer(Request::Status), Answer::Status(_));
+        assert_matches!(cluster.answer(Request::Status), Answer::Status(_));
         cluster.batch(Op::set("k", "a")).expect_err("it may not")
     };
     let Error::Refused(Refusal::AccessDenied { why }) = refusal(false) else { panic!() };
@@ -544,7 +545,7 @@ fn pages_have_one_revision_and_counts_are_whole() {
     assert_eq!(view.len(), 100);
     let count = Scan::from(KeyRange::all()).count_only();
     let counted = cluster.answer(Request::Scan { scan: Box::new(count), read: Read::Linearizable });
-    assert!(matches!(counted, Answer::Scanned(Ok(page)) if page.count == 2501));
+    assert_matches!(counted, Answer::Scanned(Ok(page)) if page.count == 2501);
 }
 
 #[test]
@@ -623,7 +624,7 @@ fn leases_are_kept_alive_across_nodes() {
     }
     assert_eq!(cluster.get("k").as_deref(), Some("1"));
     assert!(cluster.valid_until[&7].is_some_and(|until| until > cluster.world.now));
-    assert!(matches!(cluster.answer(Request::EndLease { handle: 7 }), Answer::LeaseEnded(Ok(()))));
+    assert_matches!(cluster.answer(Request::EndLease { handle: 7 }), Answer::LeaseEnded(Ok(())));
     assert_eq!(cluster.get("k"), None);
 }
 
@@ -653,9 +654,9 @@ fn a_client_uses_a_cluster_whose_nodes_restart_one_by_one() {
 fn a_client_that_stops_leaves_no_session() {
     let mut cluster = web();
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
-    assert!(matches!(cluster.answer(Request::Stop), Answer::Stopped));
+    assert_matches!(cluster.answer(Request::Stop), Answer::Stopped);
     let refused = cluster.answer(Request::Write(Command::set("k", "2")));
-    assert!(matches!(refused, Answer::Written(Err(Error::Refused(Refusal::Stopped)))));
+    assert_matches!(refused, Answer::Written(Err(Error::Refused(Refusal::Stopped))));
     cluster.run(Duration::from_secs(1));
     assert!(cluster.links.is_empty() && cluster.client.deadline().is_none());
 }

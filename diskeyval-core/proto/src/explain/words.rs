@@ -250,7 +250,7 @@ fn unheard(
         Some(_) | None => trouble.clone(),
     };
     let verb = if by.len() == 1 { "receives" } else { "receive" };
-    let first = by.first().map(why).unwrap_or_default();
+    let first = by.first().map_or_default(why);
     if by.iter().all(|deaf| why(deaf) == first) {
         let names: Vec<&NodeId> = by.iter().map(|(name, ..)| name).collect();
         return write!(f, "{} {verb} nothing from {node} ({first})", and(&names));

@@ -5,6 +5,7 @@
 extern crate std;
 
 use alloc::vec;
+use core::assert_matches;
 
 use proptest::prelude::*;
 use rcgen::{CertificateParams, CustomExtension, DistinguishedName, DnType, KeyPair, SanType};
@@ -108,8 +109,9 @@ fn is_no_name(der: &[u8], at: &str) {
 
 #[track_caller]
 fn is_unreadable(der: &[u8]) {
-    assert!(
-        matches!(of_certificate(der), Err(IdentityError::Unreadable { .. })),
+    assert_matches!(
+        of_certificate(der),
+        Err(IdentityError::Unreadable { .. }),
         "{:?}",
         of_certificate(der)
     );
@@ -136,7 +138,7 @@ fn our_uri_names_a_client() {
     assert_eq!(client("client"), Ok(Identity::Client("client".into())));
     assert_eq!(client(&"x".repeat(63)), Ok(Identity::Client("x".repeat(63))));
     for bad in ["", "a/b", "a b", "*", "a%20b", &"x".repeat(64)] {
-        assert!(matches!(client(bad), Err(IdentityError::NotAName { .. })), "{bad:?}");
+        assert_matches!(client(bad), Err(IdentityError::NotAName { .. }), "{bad:?}");
     }
 }
 
@@ -320,7 +322,7 @@ fn what_cannot_be_read_names_nobody() {
 #[test]
 fn what_is_too_large_is_not_looked_into() {
     let many: Vec<_> = (0..2000).map(|n| dns(&format!("node-{n}"))).collect();
-    assert!(matches!(of_certificate(&with_san(&many)), Err(IdentityError::TooLarge { .. })));
+    assert_matches!(of_certificate(&with_san(&many)), Err(IdentityError::TooLarge { .. }));
     let most: Vec<_> = (0..1400).map(|n| dns(&format!("node-{n}"))).collect();
     is_ambiguous(&with_san(&most), "DNS SAN");
 }
@@ -387,7 +389,10 @@ proptest! {
     #[test]
     fn no_damage_makes_it_panic(
         by_cn in any::<bool>(),
-        changes in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..3u8), 1..8),
+        changes in proptest::collection::vec(
+            (any::<prop::sample::Index>(), any::<u8>(), 0..3u8),
+            1..8,
+        ),
     ) {
         let mut der = if by_cn {
             with_cns(&[cn(UTF8, b"node-1"), cn(IA5, b"node-2")])

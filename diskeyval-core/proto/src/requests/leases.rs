@@ -343,7 +343,11 @@ impl PendingRequests {
     /// Returns `true` if a request ends a lease that was spared. A node that hands its role over
     /// still takes such a request.
     pub(crate) fn ends_spared_lease(&self, request: &Request) -> bool {
-        matches!(request, Request::EndLease { handle } | Request::Unlock(handle, ..) if self.leases.spared.contains(handle))
+        matches!(
+            request,
+            Request::EndLease { handle } | Request::Unlock(handle, ..)
+                if self.leases.spared.contains(handle)
+        )
     }
 
     fn end_unspared(&mut self, until: Instant) {
@@ -523,7 +527,10 @@ fn handles_until(times: &BTreeSet<(Instant, u64)>, now: Instant, most: usize) ->
 
 impl PendingWrite {
     pub(super) fn ends_leases(&self) -> bool {
-        matches!(&self.purpose, Purpose::Lease(write) if matches!(**write, LeaseWrite::Revoke { .. }))
+        matches!(
+            &self.purpose,
+            Purpose::Lease(write) if matches!(**write, LeaseWrite::Revoke { .. })
+        )
     }
 
     /// Returns `true` if keys would outlive a stop that does not wait for this write.
@@ -537,6 +544,8 @@ pub(super) const ONE_ATTEMPT: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crate::kv::Decision;
     use crate::requests::tests::{at, requests};
@@ -568,10 +577,10 @@ mod tests {
         assert_eq!(actions, [LeaseAction::Grant(TTL)]);
         requests.wake(at(1));
         end(&mut requests, seq, 5, OpResult::Matched);
-        assert!(matches!(
+        assert_matches!(
             requests.next_answer(),
             Some((Asker::Program(Ticket(1)), Answer::Leased(Ok(LeaseId(5)))))
-        ));
+        );
         // Nine tenths of its time to live after it was requested, not after it was granted.
         let valid_until = Instant::ZERO + Duration::from_millis(8100);
         assert_eq!(requests.take_lease_reports(), [(7, Some(valid_until))]);
@@ -593,9 +602,16 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn a_renewal_is_due_between_a_sixth_and_a_third_of_the_time_to_live(asked in 0..1_u64 << 60, bits in 0..38, ms in 0..u64::MAX) {
-            let (asked, ttl) = (Instant::from_nanos(asked), Duration::from_millis(1_u64 + ms % (1_u64 << bits)));
-            let (Kept::Held { renew_at, .. }, _) = Kept::held(LeaseId(1), ttl, asked) else { unreachable!() };
+        fn a_renewal_is_due_between_a_sixth_and_a_third_of_the_time_to_live(
+            asked in 0..1_u64 << 60,
+            bits in 0..38,
+            ms in 0..u64::MAX,
+        ) {
+            let asked = Instant::from_nanos(asked);
+            let ttl = Duration::from_millis(1_u64 + ms % (1_u64 << bits));
+            let (Kept::Held { renew_at, .. }, _) = Kept::held(LeaseId(1), ttl, asked) else {
+                unreachable!()
+            };
             assert!((ttl / 6..=ttl / 3).contains(&renew_at.since(asked)));
         }
     }
@@ -617,7 +633,10 @@ mod tests {
     /// Its keys were gone before, so others may have had them.
     fn is_told_of_the_loss(answer: Option<(Asker, Answer)>) -> bool {
         let lost = Error::from(Refusal::LeaseEnded);
-        matches!(answer, Some((Asker::Program(Ticket(2)), Answer::LeaseEnded(Err(error)))) if error == lost)
+        matches!(
+            answer,
+            Some((Asker::Program(Ticket(2)), Answer::LeaseEnded(Err(error)))) if error == lost
+        )
     }
 
     #[test]
@@ -638,10 +657,10 @@ mod tests {
         requests.lease(Ticket(1), 7, TTL, at(2));
         let (seq, _) = sent(&mut requests);
         requests.end_lease(Ticket(2), 7, None, at(2));
-        assert!(matches!(
+        assert_matches!(
             requests.next_answer(),
             Some((Asker::Program(Ticket(2)), Answer::LeaseEnded(Ok(()))))
-        ));
+        );
         end(&mut requests, seq, 5, OpResult::Matched);
         assert_eq!(sent(&mut requests).1, [LeaseAction::Revoke(LeaseId(5))]);
     }
@@ -699,10 +718,10 @@ mod tests {
         end(&mut requests, 1, 8, OpResult::Set);
         requests.expire(&Refusal::Stopped);
         assert!(requests.next_to_send().is_none());
-        assert!(matches!(
+        assert_matches!(
             requests.answers.back(),
             Some((_, Answer::LeaseEnded(Err(Error::Unknown(_)))))
-        ));
+        );
         end(&mut requests, 2, 9, OpResult::Set);
         assert_eq!(sent(&mut requests), (3, [LeaseAction::Revoke(LeaseId(7))].into()));
     }

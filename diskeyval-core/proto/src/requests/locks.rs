@@ -109,6 +109,8 @@ impl PendingRequests {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crate::kv::Decision;
     use crate::requests::tests::{at, requests};
@@ -181,8 +183,9 @@ mod tests {
         assert_eq!(ops, [Op::check("key", Expect::Revision(5)), revoke.clone()]);
         end(&mut requests, seq, &[OpResult::Mismatch { actual: None }, OpResult::Skipped]);
         let lost = Error::from(Refusal::LeaseEnded);
-        assert!(
-            matches!(requests.next_answer(), Some((_, Answer::LeaseEnded(Err(error)))) if error == lost)
+        assert_matches!(
+            requests.next_answer(),
+            Some((_, Answer::LeaseEnded(Err(error)))) if error == lost
         );
         assert_eq!(sent(&mut requests).1, [revoke]);
     }

@@ -36,7 +36,10 @@ impl PendingWrite {
 impl PendingRequests {
     /// The program no longer waits for a write.
     pub(crate) fn dropped(&mut self, ticket: Ticket) {
-        let is_dropped = |write: &PendingWrite| matches!(write.purpose, Purpose::Asked(Asker::Program(own)) if own == ticket);
+        let is_dropped = |write: &PendingWrite| match write.purpose {
+            Purpose::Asked(Asker::Program(own)) => own == ticket,
+            _ => false,
+        };
         let position = self.writes.iter().rposition(|write| write.as_ref().is_some_and(is_dropped));
         if let Some(position) = position {
             if is(Mutant::DroppedWriteOvertakes) {

@@ -5,6 +5,7 @@ extern crate std;
 mod chains;
 
 use alloc::vec;
+use core::assert_matches;
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
@@ -636,19 +637,13 @@ fn open_connections_are_checked_against_new_cas() {
     for dialled in [false, true] {
         assert_eq!(check(&issue(&ours, "n2"), dialled), Ok(()));
         let stranger = check(&issue(&other, "n2"), dialled);
-        assert!(
-            matches!(stranger, Err(Error::InvalidCertificate(CertificateError::UnknownIssuer))),
-            "{stranger:?}"
-        );
+        assert_matches!(stranger, Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)));
         let expired =
             issue_with(&ours, "n2", |params| params.not_after = date_time_ymd(2020, 1, 1));
         let expired = check(&expired, dialled);
-        assert!(
-            matches!(
-                expired,
-                Err(Error::InvalidCertificate(CertificateError::ExpiredContext { .. }))
-            ),
-            "{expired:?}"
+        assert_matches!(
+            expired,
+            Err(Error::InvalidCertificate(CertificateError::ExpiredContext { .. }))
         );
         assert_eq!(policy.check_peer(None, dialled), Err(Error::NoCertificatesPresented));
     }

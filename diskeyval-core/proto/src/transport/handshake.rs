@@ -272,7 +272,10 @@ impl Transport {
             // The admitted incarnation takes precedence. Without a member list, the claims in the
             // hellos decide.
             let members = self.members.latest.as_ref().map(|(_, members)| members);
-            mutate!(members, AppliedMembersRank => self.members.applied.as_ref().map(|(_, members)| members));
+            mutate!(
+                members,
+                AppliedMembersRank => self.members.applied.as_ref().map(|(_, members)| members)
+            );
             let rank = |process: &Partner| {
                 let is_seated = |members: &Membership| members.admits(&who, process.incarnation);
                 (members.is_some_and(is_seated), process.named)

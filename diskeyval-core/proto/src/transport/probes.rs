@@ -255,7 +255,10 @@ impl Transport {
         let mut own = self.own_probe();
         // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot
         // admit an observer.
-        let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.0.is_of_another_cluster_than(&own));
+        let is_foreign = matches!(
+            &next,
+            Phase::AwaitProbe { said: Some(said), .. } if said.0.is_of_another_cluster_than(&own)
+        );
         if self.is_outside && !is_foreign {
             own.state = ReplicaState::Waiting;
         }
@@ -269,8 +272,7 @@ impl Transport {
     fn send_details(&mut self, conn: ConnId) {
         let mut details = self
             .discovery()
-            .map(|replicas| replicas.details(&self.own_probe(), self.now))
-            .unwrap_or_default();
+            .map_or_default(|replicas| replicas.details(&self.own_probe(), self.now));
         let placement = Placement {
             cluster: self.hello.cluster,
             ..details.introduction.placement.take().unwrap_or_default()

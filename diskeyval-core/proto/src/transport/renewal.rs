@@ -66,6 +66,7 @@ impl Peer {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
     use core::time::Duration;
 
     use super::super::dials::Dials;
@@ -175,8 +176,9 @@ mod tests {
             carry(&mut a, &mut b, FORMER);
         }
         assert_eq!(a.closed(FORMER), Some(CloseReason::Renewed));
-        assert!(
-            matches!(b.closed(FORMER), Some(CloseReason::Goodbye(why)) if *why == CloseReason::Renewed)
+        assert_matches!(
+            b.closed(FORMER),
+            Some(CloseReason::Goodbye(why)) if *why == CloseReason::Renewed
         );
     }
 

@@ -42,7 +42,10 @@ macro_rules! with_table {
         $(#[$meta:meta])*
         $visibility:vis enum $name:ident {$(
             $(#[doc = $doc:literal])+
-            #[row($number:literal, since $since:literal, $class:ident, kind $kind:literal $kind_name:literal)]
+            #[row(
+                $number:literal, since $since:literal, $class:ident,
+                kind $kind:literal $kind_name:literal
+            )]
             $variant:ident $({ $($named:tt)* })? $(( $($unnamed:tt)* ))?,
         )*}
     ) => {

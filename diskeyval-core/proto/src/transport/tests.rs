@@ -3,6 +3,7 @@
 use alloc::string::ToString;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::assert_matches;
 
 use super::*;
 use crate::config::Config;
@@ -456,7 +457,7 @@ fn a_second_link_replaces_the_first_which_delivers_nothing_more() {
     b.transport.received(ConnId(1), ping.clone());
     assert!(b.transport.next_delivery().is_none(), "late bytes of the replaced link");
     b.transport.received(ConnId(2), ping);
-    assert!(matches!(b.transport.next_delivery(), Some(Delivery::Service(..))));
+    assert_matches!(b.transport.next_delivery(), Some(Delivery::Service(..)));
 }
 
 /// A node that has just started has applied little, and needs the vote of the incarnation that its
@@ -775,7 +776,7 @@ fn if_another_node_answers_the_next_address_is_dialled() {
     a.transport.set_latest_members(EntryId::new(1, 1), &Membership::of(vec![seat]));
     let dial = a.dial();
     a.transport.opened(ConnId(1), Identity::Node(id("c")), Origin::Dialled(dial));
-    assert!(matches!(a.closed(ConnId(1)), Some(CloseReason::WrongPeer { .. })));
+    assert_matches!(a.closed(ConnId(1)), Some(CloseReason::WrongPeer { .. }));
     a.effects.clear();
     a.transport.wake(Instant::ZERO + Duration::from_secs(20));
     a.dial();

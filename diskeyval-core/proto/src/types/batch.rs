@@ -174,7 +174,8 @@ impl Op {
     /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::{Batch, KeyRange, Op};
     ///
-    /// let at_most_ten = Batch::from([Op::check_count(KeyRange::prefix("seats/"), 0..=9), Op::set("seats/ann", "")]);
+    /// let has_room = Op::check_count(KeyRange::prefix("seats/"), 0..=9);
+    /// let at_most_ten = Batch::from([has_room, Op::set("seats/ann", "")]);
     /// ```
     pub fn check_count(range: KeyRange, within: RangeInclusive<u64>) -> Op {
         let mistake = if range.is_reversed() {

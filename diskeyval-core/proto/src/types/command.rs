@@ -207,7 +207,7 @@ impl Command {
 /// zeros or a plus sign.
 pub fn counter(value: &[u8]) -> Option<i64> {
     let text = core::str::from_utf8(value).ok()?;
-    let digits = text.strip_prefix('-').unwrap_or(text);
+    let digits = text.trim_prefix('-');
     let is_plain = digits.bytes().all(|byte| byte.is_ascii_digit())
         && (!digits.starts_with('0') || text == "0");
     text.parse().ok().filter(|_| is_plain)

@@ -47,12 +47,14 @@ type Copy = fn(&[&[u8]], usize) -> Bytes;
 /// most an eighth of a longer one is unused.
 #[rustfmt::skip]
 const SIZES: [Copy; 48] = [
-    copy::<8>, copy::<16>, copy::<24>, copy::<32>, copy::<40>, copy::<48>, copy::<56>, copy::<64>,
-    copy::<72>, copy::<80>, copy::<88>, copy::<96>, copy::<104>, copy::<112>, copy::<120>, copy::<128>,
-    copy::<136>, copy::<144>, copy::<152>, copy::<160>, copy::<168>, copy::<176>, copy::<184>, copy::<192>,
-    copy::<200>, copy::<208>, copy::<216>, copy::<224>, copy::<232>, copy::<240>, copy::<248>, copy::<256>,
-    copy::<288>, copy::<320>, copy::<352>, copy::<384>, copy::<416>, copy::<448>, copy::<480>, copy::<512>,
-    copy::<576>, copy::<640>, copy::<704>, copy::<768>, copy::<832>, copy::<896>, copy::<960>, copy::<1024>,
+    copy::<8>, copy::<16>, copy::<24>, copy::<32>, copy::<40>, copy::<48>,
+    copy::<56>, copy::<64>, copy::<72>, copy::<80>, copy::<88>, copy::<96>,
+    copy::<104>, copy::<112>, copy::<120>, copy::<128>, copy::<136>, copy::<144>,
+    copy::<152>, copy::<160>, copy::<168>, copy::<176>, copy::<184>, copy::<192>,
+    copy::<200>, copy::<208>, copy::<216>, copy::<224>, copy::<232>, copy::<240>,
+    copy::<248>, copy::<256>, copy::<288>, copy::<320>, copy::<352>, copy::<384>,
+    copy::<416>, copy::<448>, copy::<480>, copy::<512>, copy::<576>, copy::<640>,
+    copy::<704>, copy::<768>, copy::<832>, copy::<896>, copy::<960>, copy::<1024>,
 ];
 
 fn copy<const N: usize>(parts: &[&[u8]], len: usize) -> Bytes {

@@ -12,7 +12,6 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 use core::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -394,17 +393,17 @@ pub(crate) fn write_head<T: Serialize>(bytes: &mut BytesMut, value: &T) {
     struct Tail<'b>(&'b mut BytesMut);
     impl postcard::ser_flavors::Flavor for Tail<'_> {
         type Output = ();
-        type PushError = Infallible;
-        type FinalizeError = Infallible;
-        fn try_extend(&mut self, data: &[u8]) -> Result<(), Infallible> {
+        type PushError = !;
+        type FinalizeError = !;
+        fn try_extend(&mut self, data: &[u8]) -> Result<(), !> {
             self.0.extend_from_slice(data);
             Ok(())
         }
-        fn try_push(&mut self, data: u8) -> Result<(), Infallible> {
+        fn try_push(&mut self, data: u8) -> Result<(), !> {
             self.0.extend_from_slice(&[data]);
             Ok(())
         }
-        fn finalize(self) -> Result<(), Infallible> {
+        fn finalize(self) -> Result<(), !> {
             Ok(())
         }
     }
@@ -553,6 +552,8 @@ pub(crate) fn read_batch(mut bytes: &[u8]) -> Result<Vec<Entry>, NotAnEntry> {
 
 #[cfg(test)]
 mod tests {
+    use core::assert_matches;
+
     use super::*;
     use crate::types::{Batch, ClientKey, ClientNumber, LeaseId, Op, Seat};
     use proptest::prelude::*;
@@ -649,22 +650,21 @@ mod tests {
                     else {
                         panic!("{cut} of {} bytes were taken for an entry", bytes.len());
                     };
-                    assert!(matches!(expect, Expect::Value(_)));
+                    assert_matches!(expect, Expect::Value(_));
                 }
             }
             // Likewise, it takes following bytes as a part of that value.
             let longer: Bytes = [&bytes[..], &[0]].concat().into();
             if let Ok(entry) = Entry::parse(longer) {
-                assert!(
-                    matches!(
-                        &entry.payload,
+                assert_matches!(&entry.payload,
                         Payload::Write(Write {
-                            content: Content::Command(Command::CompareAndSet { expect: Expect::Value(value), .. }),
+                            content: Content::Command(Command::CompareAndSet {
+                                expect: Expect::Value(value),
+                                ..
+                            }),
                             ..
-                        }) if value.last() == Some(&0)
-                    ),
-                    "a byte after its end belongs to no entry: {entry:?}"
-                );
+                        }) if value.last() == Some(&0),
+                    "a byte after its end belongs to no entry: {entry:?}");
             }
         }
     }

@@ -139,7 +139,8 @@ impl<'de> Deserialize<'de> for NodeId {
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident, $inner:ty, $format:literal) => {
         $(#[$doc])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+        #[derive(Serialize, Deserialize)]
         pub struct $name(pub $inner);
 
         impl fmt::Display for $name {

@@ -68,7 +68,10 @@ mod tests {
         #[test]
         fn revisions_rise_through_any_sequence(
             released in 0..30_usize,
-            steps in vec((prop_oneof![1..50_u64, 1..1_000_000_000_u64], any::<(bool, Index, Index)>()), 60),
+            steps in vec(
+                (prop_oneof![1..50_u64, 1..1_000_000_000_u64], any::<(bool, Index, Index)>()),
+                60,
+            ),
         ) {
             let (mut date, mut first, mut highest, mut backups) = (TODAY, 0, 0, alloc::vec![]);
             for (nth, (millis, (restores, lag, backup))) in steps.into_iter().enumerate() {
@@ -81,12 +84,17 @@ mod tests {
                 first = match (nth < released, restores) {
                     (true, true) => backup.max(date.as_secs() << 20) + LEAP,
                     (true, false) => held + LEAP,
-                    (false, true) => Succession::Restore(Some(date)).first_revision(backup).expect("a revision"),
-                    (false, false) => Succession::Recovery(Some(date)).first_revision(held).expect("a revision"),
+                    (false, true) => {
+                        Succession::Restore(Some(date)).first_revision(backup).expect("a revision")
+                    }
+                    (false, false) => {
+                        Succession::Recovery(Some(date)).first_revision(held).expect("a revision")
+                    }
                 };
                 if nth >= released {
                     prop_assert!(first > highest);
-                    prop_assert!(is_successor(first, held) && !is_successor(held, first) && first < 1 << 53);
+                    prop_assert!(is_successor(first, held) && !is_successor(held, first));
+                    prop_assert!(first < 1 << 53);
                 }
             }
         }

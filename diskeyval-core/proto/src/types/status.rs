@@ -425,7 +425,8 @@ macro_rules! metrics {
         impl Metrics {
             /// Returns each counter: its name in snake case, its description and its value.
             pub fn counters(&self) -> impl Iterator<Item = (&'static str, &'static str, u64)> {
-                [$((stringify!($name), concat!($($doc),*).trim_ascii_start(), self.$name),)*].into_iter()
+                [$((stringify!($name), concat!($($doc),*).trim_ascii_start(), self.$name),)*]
+                    .into_iter()
             }
 
             /// Adds two sets of counters.

@@ -14,7 +14,7 @@
 //! # struct MyNode;
 //! # impl Adapter for Mine {
 //! #     type Node = MyNode;
-//! #     fn certificates(&self, nodes: &[NodeId]) -> Result<Vec<Tls>, String> { Err("no CA".into()) }
+//! #     fn certificates(&self, _: &[NodeId]) -> Result<Vec<Tls>, String> { Err("no CA".into()) }
 //! #     fn start(&self, config: Config) -> Result<MyNode, String> { Err("not yet".into()) }
 //! # }
 //! # impl Node for MyNode {

@@ -90,7 +90,7 @@ impl Cluster {
         cluster
     }
 
-    // ---- Starting and stopping --------------------------------------------------------------------
+    // ---- Starting and stopping ------------------------------------------------------------------
 
     /// Starts a node. The error is that of the adapter.
     pub(super) fn try_to_run(&self, which: usize, config: &Config) -> Result<(), String> {
@@ -164,7 +164,7 @@ impl Cluster {
         self.scratch.path().join(format!("{}.log", name(which)))
     }
 
-    // ---- Status -----------------------------------------------------------------------------------
+    // ---- Status ---------------------------------------------------------------------------------
 
     pub(super) fn status(&self, which: usize) -> Value {
         match self.node(which).ask(Ask::Status, BUDGET) {
@@ -219,7 +219,7 @@ impl Cluster {
         (leader, self.running().into_iter().filter(|which| *which != leader).collect())
     }
 
-    // ---- Reads and writes -------------------------------------------------------------------------
+    // ---- Reads and writes -----------------------------------------------------------------------
 
     /// Writes through a node, and repeats that until it is committed. Returns the revision.
     pub(super) fn set(&self, which: usize, key: &str, value: &str) -> u64 {

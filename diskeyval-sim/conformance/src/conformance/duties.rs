@@ -129,7 +129,7 @@ impl Running {
 
     /// Returns the ports of the voters, in order.
     fn voters(&self) -> Vec<u16> {
-        let members = wait(self.handle.status()).map(|status| status.members).unwrap_or_default();
+        let members = wait(self.handle.status()).map_or_default(|status| status.members);
         let voters = members.iter().filter(|member| member.part == MemberRole::Voter);
         let mut ports: Vec<u16> =
             voters.filter_map(|member| member.address.rsplit_once(':')?.1.parse().ok()).collect();

@@ -83,8 +83,7 @@ fn start(part: &str, config: &Config, log: &Path) -> Result<Child, String> {
 
 /// Returns the end of a log.
 pub(super) fn tail(log: &Path) -> String {
-    let text =
-        fs::read(log).map(|text| String::from_utf8_lossy(&text).into_owned()).unwrap_or_default();
+    let text = fs::read(log).map_or_default(String::from_utf8_lossy_owned);
     let lines: Vec<_> = text.lines().collect();
     lines[lines.len().saturating_sub(20)..].join("\n")
 }

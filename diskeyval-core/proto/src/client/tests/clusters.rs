@@ -1,5 +1,7 @@
 //! A client that meets another cluster.
 
+use core::assert_matches;
+
 use super::*;
 use crate::types::LeaseAction;
 
@@ -53,7 +55,7 @@ fn a_client_refuses_a_cluster_that_began_empty_and_says_why() {
 
     let error = cluster.error_of_a_read();
     assert!(error.contains("no successor") && error.contains("restart the client"), "{error}");
-    assert!(matches!(cluster.batch(Op::set("k", "2")), Err(Error::Refused(_))));
+    assert_matches!(cluster.batch(Op::set("k", "2")), Err(Error::Refused(_)));
     assert_eq!(cluster.status(leader).last_applied, revision, "nothing was written there");
 
     cluster.replace_client(10);
@@ -96,7 +98,7 @@ fn a_lease_ends_with_its_cluster() {
     cluster.run(Duration::from_millis(50));
     cluster.is_unreachable = false;
     let Answer::Batched(Err(error)) = cluster.answer_to(late) else { panic!() };
-    assert!(matches!(error, Error::Refused(Refusal::LeaseEnded)), "{error}");
+    assert_matches!(error, Error::Refused(Refusal::LeaseEnded));
     assert_eq!(cluster.valid_until[&7], None, "it is reported as lost at once");
     assert!(cluster.batch(Op::set("k", "1")).is_ok());
     assert_eq!(cluster.get("lock"), None);

@@ -1,6 +1,7 @@
 //! What a client can make a node hold is bounded by bytes.
 
 use alloc::format;
+use core::assert_matches;
 
 use super::*;
 
@@ -23,12 +24,9 @@ fn a_client_gets_the_refusal_for_the_quota_and_can_delete() {
     let mut cluster = cluster(Limits { state_bytes: Some(4 * KIB), ..Limits::default() });
     cluster.batch(Op::set("a", value(3800))).expect("it fits");
     let refused = cluster.batch(Op::set("b", "1"));
-    assert!(
-        matches!(
-            refused,
-            Err(Error::Refused(Refusal::OutOfMemory { used: 4001, quota: 4096, .. }))
-        ),
-        "{refused:?}"
+    assert_matches!(
+        refused,
+        Err(Error::Refused(Refusal::OutOfMemory { used: 4001, quota: 4096, .. }))
     );
     // A new process needs a session first.
     cluster.cut();
@@ -95,7 +93,7 @@ fn a_client_with_many_large_batches_goes_on_within_the_room_for_results() {
     }
     assert!((64 * KIB..100 * KIB).contains(&most), "{most} bytes of results");
     for ticket in tickets {
-        assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))));
+        assert_matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_)));
     }
 }
 
@@ -117,7 +115,7 @@ fn the_deletion_of_many_large_values_is_a_gap_for_a_watch() {
         with_keys: false,
     });
     cluster.batch(keys().map(Op::delete).collect::<Vec<_>>()).expect("they are deleted");
-    assert!(matches!(cluster.answer_to(watch), Answer::Watched(Ok(Watched::Gap { .. }))));
+    assert_matches!(cluster.answer_to(watch), Answer::Watched(Ok(Watched::Gap { .. })));
 }
 
 #[test]
@@ -135,14 +133,15 @@ fn watches_have_a_limit_of_their_own_and_hold_up_no_other_request() {
     let watches: Vec<Ticket> = (0..16_390).map(|key| cluster.ask(watch(key))).collect();
     cluster.run(Duration::from_millis(200));
     cluster.batch(Op::set("16389", "v")).expect("it is written");
-    assert!(matches!(
+    assert_matches!(
         cluster.answer(Request::Get { key: "0".into(), read: Read::Local }),
         Answer::Read(Ok(None))
-    ));
+    );
     assert!(cluster.answers.is_empty(), "that watch is beyond the limit");
     cluster.batch(Op::set("16383", "v")).expect("it is written");
     let answer = cluster.answer_to(watches[16_383]);
-    assert!(
-        matches!(answer, Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates.len() == 1)
+    assert_matches!(
+        answer,
+        Answer::Watched(Ok(Watched::Updates { updates, .. })) if updates.len() == 1
     );
 }

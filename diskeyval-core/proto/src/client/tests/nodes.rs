@@ -1,5 +1,7 @@
 //! Nodes that move, and nodes that are silent.
 
+use core::assert_matches;
+
 use super::*;
 use crate::config::MAX_FRAME;
 use crate::transport::{Frame, FrameDecoder, write_client};
@@ -70,9 +72,10 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
         Frame::parse(&decoder.next().expect("a good frame").expect("an answer"))
             .expect("a good message")
     };
-    assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 8, .. })));
-    assert!(
-        matches!(first_frame(old), Frame::Goodbye { reason } if reason.to_string().contains("upgrade the older program"))
+    assert_matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 8, .. }));
+    assert_matches!(
+        first_frame(old),
+        Frame::Goodbye { reason } if reason.to_string().contains("upgrade the older program")
     );
 }
 
@@ -90,8 +93,9 @@ fn a_client_gets_the_status_of_its_node() {
             .map(|member| (member.version.is_some(), member.lag))
             .eq([(true, Some(0)); 3])
     );
-    assert!(
-        matches!(told.revision_ages.of(told.last_applied.0), crate::types::Age::About(age) if age.as_secs() >= 1)
+    assert_matches!(
+        told.revision_ages.of(told.last_applied.0),
+        crate::types::Age::About(age) if age.as_secs() >= 1
     );
 }
 
@@ -130,7 +134,7 @@ fn a_client_stays_with_its_node_while_a_large_write_crosses_a_narrow_link() {
         let input = Input::Received { conn, bytes: bytes.slice_ref(piece) };
         cluster.to_node.push_back((at + Duration::from_millis(60) * nth, node, input));
     }
-    assert!(matches!(cluster.answer_to(write), Answer::Batched(Ok(_))));
+    assert_matches!(cluster.answer_to(write), Answer::Batched(Ok(_)));
     assert_eq!(cluster.link(), link);
 }
 
@@ -148,7 +152,7 @@ fn a_frozen_node_is_called_silent_and_one_without_a_quorum_is_not() {
             budget: Duration::from_secs(2),
         });
         let Answer::Read(Err(error)) = cluster.answer_to(Ticket(0)) else { panic!() };
-        assert!(matches!(error, Error::Refused(Refusal::NoQuorum { .. })));
+        assert_matches!(error, Error::Refused(Refusal::NoQuorum { .. }));
         let says = |reason: CloseReason| error.to_string().contains(&reason.to_string());
         assert_eq!(
             [CloseReason::Silent, CloseReason::NotServing].map(says),
@@ -175,7 +179,7 @@ fn a_node_without_a_leader_sends_a_waiting_client_on_and_keeps_an_idle_one() {
                 budget: Duration::from_secs(2),
             });
             let answer = cluster.answer_to(Ticket(0));
-            assert!(matches!(answer, Answer::Batched(Ok(_))), "{answer:?}");
+            assert_matches!(answer, Answer::Batched(Ok(_)));
         } else {
             cluster.run(Duration::from_secs(2));
         }

@@ -1,5 +1,7 @@
 //! Ranges that take more than one page, and watches that read them.
 
+use core::assert_matches;
+
 use super::*;
 use crate::types::{Lookup, Versioned};
 
@@ -99,10 +101,7 @@ fn reads_of_several_pages_end_however_many_there_are() {
             .collect();
         for ticket in tickets {
             let answer = cluster.answer_to(ticket);
-            assert!(
-                matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 3000),
-                "{answer:?}"
-            );
+            assert_matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 3000);
         }
     }
 }
@@ -122,7 +121,7 @@ fn small_scans_do_not_keep_a_range_from_being_read() {
         cluster.step();
     }
     let answer = cluster.answer_to(view);
-    assert!(matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 6000), "{answer:?}");
+    assert_matches!(&answer, Answer::Viewed(Ok(view)) if view.len() == 6000);
 }
 
 /// Begins a watch, lets the history lose updates, and asks for more.
@@ -141,10 +140,7 @@ fn the_keys_after_a_gap_may_take_longer_than_the_request() {
     // Six pages take longer than the five seconds of the request.
     cluster.delay_to_client = Duration::from_secs(1);
     let answer = cluster.answer(watch);
-    assert!(
-        matches!(&answer, Answer::Watched(Ok(Watched::Gap { view })) if view.len() == 6000),
-        "{answer:?}"
-    );
+    assert_matches!(&answer, Answer::Watched(Ok(Watched::Gap { view })) if view.len() == 6000);
 }
 
 #[test]
@@ -159,16 +155,15 @@ fn a_watch_survives_that_no_node_is_there_after_a_gap() {
     cluster.run(Duration::from_secs(20));
     let Request::Watch { after, .. } = &watch else { panic!() };
     let answer = cluster.answer_to(ticket);
-    assert!(
-        matches!(&answer, Answer::Watched(Ok(Watched::Updates { updates, position })) if updates.is_empty() && position == after),
-        "it has seen nothing: {answer:?}"
+    assert_matches!(
+        &answer,
+        Answer::Watched(Ok(Watched::Updates { updates, position }))
+            if updates.is_empty() && position == after,
+        "it has seen nothing"
     );
     cluster.is_unreachable = false;
     let answer = cluster.answer(watch);
-    assert!(
-        matches!(&answer, Answer::Watched(Ok(Watched::Gap { view })) if view.len() == 6000),
-        "{answer:?}"
-    );
+    assert_matches!(&answer, Answer::Watched(Ok(Watched::Gap { view })) if view.len() == 6000);
 }
 
 #[test]
@@ -186,7 +181,7 @@ fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
         other => panic!("{other:?}"),
     };
     let found = look_up(["a", "b", "c"].map(Bytes::from).into());
-    assert!(matches!(found[..], [Lookup::Found(_), Lookup::LeftOut, Lookup::Absent]));
+    assert_matches!(found[..], [Lookup::Found(_), Lookup::LeftOut, Lookup::Absent]);
     assert_eq!(look_up(alloc::vec!["c".into(); 20_000]).len(), 16_384);
     assert_eq!(look_up(alloc::vec![alloc::vec![0; 4093].into(); 300]).len(), 256);
 }

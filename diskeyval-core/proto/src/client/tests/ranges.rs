@@ -1,5 +1,7 @@
 //! Counts, appends, and reads of at least a revision.
 
+use core::assert_matches;
+
 use super::*;
 use crate::types::RangeQuery;
 
@@ -36,7 +38,7 @@ fn a_check_needs_the_right_to_read_all_of_its_keys_and_an_append_its_bare_prefix
         let error = cluster.batch(op).expect_err("it may not");
         assert!(error.to_string().contains("may not") && !error.is_retryable(), "{error}");
     }
-    assert!(matches!(cluster.answer(look_up(beyond)), Answer::LookedUp(Err(_))));
+    assert_matches!(cluster.answer(look_up(beyond)), Answer::LookedUp(Err(_)));
     let Answer::LookedUp(Ok(found)) = cluster.answer(look_up(KeyRange::prefix("jobs/"))) else {
         panic!("no range")
     };
@@ -52,7 +54,7 @@ fn a_node_of_the_release_before_takes_the_first_append_and_reads_ranges() {
     for is_at_old_node in [true, false] {
         cluster.connect_to(|node| (node == 2) == is_at_old_node);
         cluster.batch(Op::append("feed/", "a")).expect("n3 understands it");
-        assert!(matches!(cluster.answer(look_up(KeyRange::all())), Answer::LookedUp(Ok(_))));
+        assert_matches!(cluster.answer(look_up(KeyRange::all())), Answer::LookedUp(Ok(_)));
     }
     assert!((0..3).all(|node| cluster.status(node).level == 4));
 }
@@ -76,7 +78,7 @@ fn a_read_of_at_least_a_revision_is_local_once_the_node_has_that() {
         let before = barriers(&cluster);
         let answer =
             cluster.answer(Request::Get { key: "k".into(), read: Read::AtLeast(revision) });
-        assert!(matches!(answer, Answer::Read(Ok(Some(_)))), "{answer:?}");
+        assert_matches!(answer, Answer::Read(Ok(Some(_))));
         assert_eq!(barriers(&cluster) - before, round_trips);
     }
 }
@@ -89,8 +91,8 @@ fn a_read_beyond_the_largest_frame_is_refused_and_keeps_the_connection() {
         let scan = Box::new(KeyRange::prefix(alloc::vec![b'k'; len]).into());
         Request::Scan { scan, read: Read::Linearizable }
     };
-    assert!(matches!(cluster.answer(get(4096)), Answer::Read(Ok(_))));
-    assert!(matches!(cluster.answer(scan(4096)), Answer::Scanned(Ok(_))));
+    assert_matches!(cluster.answer(get(4096)), Answer::Read(Ok(_)));
+    assert_matches!(cluster.answer(scan(4096)), Answer::Scanned(Ok(_)));
     let connections = cluster.client.uplink.connections;
     let is_too_large = |error| matches!(error, Error::Refused(Refusal::TooLarge { .. }));
     let Answer::Read(Err(error)) = cluster.answer(get(3 << 20)) else { panic!("it is refused") };

@@ -1,5 +1,7 @@
 //! How writes and leases of a client end.
 
+use core::assert_matches;
+
 use super::*;
 use crate::types::{BatchResult, LeaseId};
 
@@ -29,11 +31,11 @@ fn a_lock_is_free_when_the_client_has_stopped() {
         let mut cluster = web();
         locked(&mut cluster);
         let released = is_released.then(|| cluster.ask(Request::EndLease { handle: 7 }));
-        assert!(matches!(cluster.answer(Request::Stop), Answer::Stopped));
+        assert_matches!(cluster.answer(Request::Stop), Answer::Stopped);
         cluster.run(Duration::from_millis(20));
         assert_eq!(keys(&cluster), [0; 3]);
         if let Some(ticket) = released {
-            assert!(matches!(cluster.answer_to(ticket), Answer::LeaseEnded(Ok(()))));
+            assert_matches!(cluster.answer_to(ticket), Answer::LeaseEnded(Ok(())));
         }
     }
 }
@@ -45,7 +47,7 @@ fn a_client_without_a_node_stops_soon() {
     cluster.is_unreachable = true;
     cluster.cut();
     let begin = cluster.world.now;
-    assert!(matches!(cluster.answer(Request::Stop), Answer::Stopped));
+    assert_matches!(cluster.answer(Request::Stop), Answer::Stopped);
     assert!(cluster.world.now.since(begin) < Duration::from_secs(1));
     assert!(cluster.client.deadline().is_none());
 }
@@ -62,7 +64,7 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     let without_effect = || BatchResult::new(99, false, Vec::new());
     cluster.client.uplink.written(1, 1, Ok(without_effect()), &mut cluster.client.requests);
     assert_eq!(session(&cluster), before);
-    assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))), "nor any other write");
+    assert_matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_)), "nor any other write");
     // For a write that is still pending, it means that the session has ended.
     cluster.is_mute = true;
     let ticket = cluster.ask(Request::Batch(Op::set("k", "3").into()));
@@ -70,7 +72,7 @@ fn a_late_copy_of_an_ended_write_does_not_end_the_session() {
     cluster.client.uplink.written(3, 1, Ok(without_effect()), &mut cluster.client.requests);
     assert_eq!(session(&cluster), None);
     cluster.is_mute = false;
-    assert!(matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_))));
+    assert_matches!(cluster.answer_to(ticket), Answer::Batched(Ok(_)));
 }
 
 #[test]
@@ -79,7 +81,7 @@ fn the_answer_to_a_write_has_the_value_that_is_read_back() {
     assert!(cluster.batch(Op::set("k", "v")).is_ok());
     let result =
         cluster.answer(Request::Batch([Op::expire("k", WITHIN), Op::read_back("k")].into()));
-    assert!(matches!(result, Answer::Batched(Ok(result)) if result.value == Some("v".into())));
+    assert_matches!(result, Answer::Batched(Ok(result)) if result.value == Some("v".into()));
 }
 
 #[test]
@@ -92,7 +94,7 @@ fn a_write_beyond_the_largest_frame_is_refused_and_disturbs_no_other() {
     let Answer::Batched(Err(Error::Refused(why))) = cluster.answer_to(large) else {
         panic!("it is refused")
     };
-    core::assert_matches!(why, Refusal::TooLarge { what: "write", size, .. } if size > 3 << 20);
+    assert_matches!(why, Refusal::TooLarge { what: "write", size, .. } if size > 3 << 20);
     assert!(
         [before, after]
             .into_iter()

@@ -92,7 +92,7 @@ impl Rosters {
     }
 
     pub(in crate::engine) fn secrets_of(&self, peer: &NodeId) -> Vec<String> {
-        self.peers.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
+        self.peers.get(peer).map_or_default(|roster| roster.secrets.clone())
     }
 
     /// Returns the observers of this node and of all linked members. An observer that moves to

@@ -206,7 +206,8 @@ impl SlowLeaders {
         if is(Mutant::SlowLeaderStays) {
             return;
         }
-        if matches!(self.replacement, Replacement::Begun { next_step_at } if node.now < next_step_at)
+        if let Replacement::Begun { next_step_at } = self.replacement
+            && node.now < next_step_at
         {
             return;
         }

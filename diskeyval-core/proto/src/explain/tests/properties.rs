@@ -111,7 +111,10 @@ proptest! {
         let explanation = explain(&statuses);
         prop_assert!(!explanation.findings.is_empty());
         prop_assert!(explanation.findings.iter().all(|finding| !finding.to_string().is_empty()));
-        for status in statuses.iter().filter(|status| (status.leader.is_none() && !leads(status)) || !scene::serves(status)) {
+        let has_problem = |status: &&Status| {
+            (status.leader.is_none() && !leads(status)) || !scene::serves(status)
+        };
+        for status in statuses.iter().filter(has_problem) {
             prop_assert!(!crate::explain::problems::problems(status).is_empty());
         }
         let mut turned = statuses.clone();

@@ -172,7 +172,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_index_finds_what_a_plain_scan_finds(steps in vec((ranges(), 0..150_usize, keys()), 0..200)) {
+        fn the_index_finds_what_a_plain_scan_finds(
+            steps in vec((ranges(), 0..150_usize, keys()), 0..200),
+        ) {
             let (mut index, mut all) = (RangeIndex::new(), Vec::new());
             for (id, (range, removed, key)) in steps.into_iter().enumerate() {
                 index.insert(&range, id);
@@ -184,8 +186,10 @@ mod tests {
                 let mut found = Vec::new();
                 let visited = index.find(&key, &mut |id| found.push(id));
                 found.sort_unstable();
-                prop_assert!(found.iter().eq(all.iter().filter(|(range, _)| range.contains(&key)).map(|(_, id)| id)));
-                prop_assert!(visited <= 2 * u64::from(checked_height(&index)) * (1 + found.len()) as u64);
+                let containing = all.iter().filter(|(range, _)| range.contains(&key));
+                prop_assert!(found.iter().eq(containing.map(|(_, id)| id)));
+                let height = u64::from(checked_height(&index));
+                prop_assert!(visited <= 2 * height * (1 + found.len()) as u64);
             }
         }
     }

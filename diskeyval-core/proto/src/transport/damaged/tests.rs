@@ -1,5 +1,7 @@
 //! Links with a damaged node at one end.
 
+use core::assert_matches;
+
 use crate::transport::Trouble;
 
 use super::super::tests::{carry, connect, end, id};
@@ -41,10 +43,7 @@ fn heard(end: &Endpoint) -> (bool, Option<&Trouble>, PeerState) {
 fn a_link_to_a_damaged_node_carries_no_consensus() {
     let (mut a, b) = linked(Some(ClusterId(7)));
     let deliveries: Vec<Delivery> = core::iter::from_fn(|| a.transport.next_delivery()).collect();
-    assert!(
-        matches!(&deliveries[..], [Delivery::UpDamaged(peer)] if *peer == id("b")),
-        "{deliveries:?}"
-    );
+    assert_matches!(&deliveries[..], [Delivery::UpDamaged(peer)] if *peer == id("b"));
     assert_eq!(heard(&a), (false, Some(&Trouble::Damaged), PeerState::InCluster(ClusterId(7))));
     assert!(!a.transport.is_linked(&id("b")) && b.transport.is_linked(&id("a")));
 }

@@ -43,7 +43,7 @@ impl<'p> Fixture<'p> {
         Fixture { product, scratch: tempfile::tempdir().expect("a directory"), tls: certificates() }
     }
 
-    // ---- Configurations ---------------------------------------------------------------------------
+    // ---- Configurations -------------------------------------------------------------------------
 
     /// Returns the configuration of a node at any free port, with a certificate of this fixture.
     pub(super) fn config(&self, name: &str) -> Config {
@@ -75,7 +75,7 @@ impl<'p> Fixture<'p> {
         self.scratch.path().join(name).to_str().expect("text").to_owned()
     }
 
-    // ---- Single nodes -----------------------------------------------------------------------------
+    // ---- Single nodes ---------------------------------------------------------------------------
 
     pub(super) fn try_to_start(&self, config: Config) -> Result<Node, StartError> {
         self.product.start(None, config)
@@ -107,7 +107,7 @@ impl<'p> Fixture<'p> {
         (node, thread::spawn(drive))
     }
 
-    // ---- Clusters ---------------------------------------------------------------------------------
+    // ---- Clusters -------------------------------------------------------------------------------
 
     /// Starts nodes that know each other, with configurations made by `adjust`, and waits until
     /// each is admitted.

@@ -1,5 +1,6 @@
 //! Requests, and their answers.
 
+use std::assert_matches;
 use std::thread;
 use std::time::Duration;
 
@@ -23,35 +24,29 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
             other => panic!("a write is answered by {other:?}"),
         };
         let absent = write(Ask::SetIfAbsent { key: key.clone(), value: "second".into() });
-        assert!(
-            matches!(absent, Outcome::Mismatch { actual, .. } if actual == revision),
-            "{absent:?}"
-        );
+        assert_matches!(absent, Outcome::Mismatch { actual, .. } if actual == revision);
         let equal =
             Ask::SetIfValue { key: key.clone(), expect: "first".into(), value: "third".into() };
         let Outcome::Swapped { revision } = write(equal) else { panic!("it had that value") };
         let at = Ask::SetIfRevision { key: key.clone(), expect: revision, value: "fourth".into() };
-        assert!(matches!(write(at), Outcome::Swapped { .. }));
+        assert_matches!(write(at), Outcome::Swapped { .. });
         for reader in 0..3 {
             assert_eq!(cluster.value(reader, &key).as_deref(), Some("fourth"));
         }
         let lease = node.ask(Ask::GetByLease { key: key.clone() }, BUDGET);
-        assert!(
-            matches!(&lease, Ok(Told::Read(Ok(Some(found)))) if found.value == "fourth"),
-            "{lease:?}"
-        );
-        assert!(matches!(
+        assert_matches!(&lease, Ok(Told::Read(Ok(Some(found)))) if found.value == "fourth");
+        assert_matches!(
             write(Ask::Delete { key: key.clone() }),
             Outcome::Deleted { found: true, .. }
-        ));
-        assert!(matches!(
+        );
+        assert_matches!(
             write(Ask::Delete { key: key.clone() }),
             Outcome::Deleted { found: false, .. }
-        ));
+        );
         assert_eq!(cluster.value((which + 1) % 3, &key), None);
         // A node in memory writes no snapshot: the log is compacted at once.
         let snapshot = node.ask(Ask::Snapshot, BUDGET);
-        assert!(matches!(snapshot, Ok(Told::Snapshot(Ok(_)))), "{snapshot:?}");
+        assert_matches!(snapshot, Ok(Told::Snapshot(Ok(_))));
     }
     for asked in 0..3 {
         let to = (asked + 1) % 3;
@@ -107,7 +102,7 @@ pub(super) fn large_values(certificates: Certificates<'_>) {
         }
         let ask = Ask::Set { key: "too large".into(), value: "x".repeat(limit + 1) };
         let refused = cluster.node(which).ask(ask, BUDGET);
-        assert!(matches!(refused, Ok(Told::Written(Err(Trouble::Refused(_))))), "{refused:?}");
+        assert_matches!(refused, Ok(Told::Written(Err(Trouble::Refused(_)))));
     }
     cluster.wait_until_equal();
 }
@@ -124,11 +119,11 @@ pub(super) fn a_quorum_is_lost(certificates: Certificates<'_>) {
     let node = cluster.node(leader);
     let short = Duration::from_millis(300);
     let write = node.ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
-    assert!(matches!(write, Ok(Told::Written(Err(_)))), "{write:?}");
+    assert_matches!(write, Ok(Told::Written(Err(_))));
     let read = node.ask(Ask::Get { key: "before".into() }, short);
-    assert!(matches!(read, Ok(Told::Read(Err(Trouble::Refused(_))))), "{read:?}");
+    assert_matches!(read, Ok(Told::Read(Err(Trouble::Refused(_)))));
     let local = node.ask(Ask::GetLocal { key: "before".into() }, short);
-    assert!(matches!(&local, Ok(Told::Read(Ok(Some(found)))) if found.value == "1"), "{local:?}");
+    assert_matches!(&local, Ok(Told::Read(Ok(Some(found)))) if found.value == "1");
     for &other in &others {
         cluster.run(other);
     }

@@ -1,5 +1,6 @@
 //! What directories preserve over many restarts.
 
+use std::assert_matches;
 use std::fs;
 use std::path::Path;
 use std::thread;
@@ -122,7 +123,7 @@ pub(super) fn files_come_and_go(certificates: Certificates<'_>) {
             snapshots > 0 && all < (WRITES * SIZE) as u64 / 2
         });
         let snapshot = cluster.node(which).ask(Ask::Snapshot, BUDGET * 4);
-        assert!(matches!(snapshot, Ok(Told::Snapshot(Ok(_)))), "{snapshot:?}");
+        assert_matches!(snapshot, Ok(Told::Snapshot(Ok(_))));
     }
     let view = cluster.view(0);
     cluster.restart_all(Cluster::kill);

@@ -1,5 +1,6 @@
 //! Connections that split data, break, stall and fill up.
 
+use std::assert_matches;
 use std::thread;
 use std::time::Duration;
 
@@ -93,7 +94,7 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
     let short = Duration::from_millis(500);
     let alone =
         cluster.node(former).ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
-    assert!(matches!(alone, Ok(Told::Written(Err(_)))), "{alone:?}");
+    assert_matches!(alone, Ok(Told::Written(Err(_))));
     cluster.leader_of(&others);
     let revision = cluster.set(others[0], "meanwhile", "1");
     // It has noticed that it has no majority, and answers no read that may be stale.
@@ -101,7 +102,7 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
         cluster.status(former)["leader"] != format!("node-{former}")
     });
     let read = cluster.node(former).ask(Ask::Get { key: "meanwhile".into() }, short);
-    assert!(matches!(read, Ok(Told::Read(Err(Trouble::Refused(_))))), "{read:?}");
+    assert_matches!(read, Ok(Told::Read(Err(Trouble::Refused(_)))));
     until("the others see that the link is down", || {
         others.iter().all(|&other| {
             member(&cluster.status(other), former).is_some_and(|former| former["linked"] == false)

@@ -1,5 +1,6 @@
 //! Cases in which the certificates are valid, but not the rest of the handshake.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -134,7 +135,7 @@ fn damaged_certificates(world: &World<'_>) {
         }
         let config = Arc::new(world.issuer.client(Some(&damaged)));
         let end = Conversation::dial(subject.address, config).handshake_until(&hello, || false);
-        assert!(matches!(end, Some(End::Alert(_))), "number {number}: {end:?}");
+        assert_matches!(end, Some(End::Alert(_)), "number {number}: {end:?}");
     }
     let mut good =
         Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&by_uri))));
@@ -240,7 +241,7 @@ fn a_removed_member(world: &World<'_>) {
         let node = NodeId::new(PEER).expect("a good name");
         let change = Request::ChangeMembers { change: MemberChange::Remove { node } };
         let answer = subject.node.ask(change, LONG_TIMEOUT);
-        assert!(matches!(answer, Answer::MembersChanged(Ok(_))), "{answer:?}");
+        assert_matches!(answer, Answer::MembersChanged(Ok(_)));
     });
     let dial = |credentials| {
         Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))))

@@ -1,5 +1,6 @@
 //! The cases. Each is a test of every adapter.
 
+use std::assert_matches;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
@@ -96,9 +97,9 @@ pub fn a_panic_fails_only_one_operation<D: Disk>() {
     let mut disk: D = start(Panicking);
     order(&mut disk, [DiskOp::List, sync()]);
     let reports = disk.finish(LONG_TIMEOUT).expect("it does not hang");
-    assert!(
-        matches!(&reports[..], [(OpId(1), Err(DiskError::Failed(why))), (OpId(2), Ok(DiskDone::Done))]
-            if why.contains("on purpose")),
-        "{reports:?}"
+    assert_matches!(
+        &reports[..],
+        [(OpId(1), Err(DiskError::Failed(why))), (OpId(2), Ok(DiskDone::Done))]
+            if why.contains("on purpose")
     );
 }

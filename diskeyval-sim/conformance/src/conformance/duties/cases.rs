@@ -1,5 +1,6 @@
 //! The cases whose nodes run in the process of the suite.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -75,7 +76,7 @@ pub(super) fn watch_follows(start: Start<'_>) {
     let mut watcher = wait(watching.handle.watch_prefix("k")).expect("a watcher");
     wait(writing.handle.set("k", "v")).expect("committed");
     let event = wait(watcher.next_timeout(PATIENCE));
-    assert!(matches!(event, Some(WatchEvent::Update(_))), "{event:?}");
+    assert_matches!(event, Some(WatchEvent::Update(_)));
 }
 
 /// Returns certificates of a new authority: for the node `n1`, and the TLS settings of a peer.

@@ -1,5 +1,6 @@
 //! The cases. Each is a test of every adapter.
 
+use std::assert_matches;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::Duration;
@@ -288,7 +289,7 @@ pub fn a_failed_dial_reports_refusal_timeout_or_unknown_name<C: Connections>() {
 
     // No label of a host name is that long, so the resolver sends no query.
     let unknown = failure(&mut rig, &"x".repeat(70), 1);
-    assert!(matches!(unknown, DialError::Unresolved(_)), "{unknown:?}");
+    assert_matches!(unknown, DialError::Unresolved(_));
     until([&mut rig], "all is forgotten", |[rig]| rig.net.count() == 0);
     assert_eq!(rig.net.timers(), 0);
 }
@@ -323,7 +324,7 @@ pub fn renewing_certificates_aborts_handshakes_in_progress<C: Connections>() {
     until([&mut rig], "both are over", |[rig]| rig.dial_failed().is_some() && rig.net.count() == 0);
     let why = rig.dial_failed().expect("just seen").to_string();
     assert!(why.contains("certificates were renewed"), "{why}");
-    assert!(matches!(knocking.read(&mut [0; 10]), Ok(0) | Err(_)), "it is cut off");
+    assert_matches!(knocking.read(&mut [0; 10]), Ok(0) | Err(_), "it is cut off");
 
     // Later connections use the new certificates.
     let mut b = Rig::<C>::new(&other, "b");

@@ -93,7 +93,8 @@ impl Subscription {
     ) -> Result<(), CloseReason> {
         let entries = read_batch(encoded).map_err(|_| CloseReason::Malformed)?;
         for entry in &entries {
-            if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster)
+            if let Payload::Genesis(genesis) = &entry.payload
+                && genesis.cluster != self.cluster
             {
                 return Err(CloseReason::Malformed);
             }

@@ -13,9 +13,8 @@ pub(super) async fn a_node_announces_where_it_listens(fixture: &Fixture<'_>) {
     let nodes = fixture.found(&["n1"], |name| fixture.config(name)).await;
     let own =
         async |node: &Node| known(node, node.id().as_str()).await.map(|member| member.address);
-    let announced = async |name: &str| {
-        known(&nodes[0], name).await.map(|member| member.address).unwrap_or_default()
-    };
+    let announced =
+        async |name: &str| known(&nodes[0], name).await.map_or_default(|member| member.address);
     until("it is kept", async || own(&nodes[0]).await == Some(nodes[0].local_addr().to_string()))
         .await;
 

@@ -1,5 +1,6 @@
 //! Answers of successful calls.
 
+use std::assert_matches;
 use std::pin::pin;
 use std::task::{Context, Waker};
 use std::time::Duration;
@@ -56,21 +57,21 @@ pub(super) async fn every_kind_of_write(fixture: &Fixture<'_>) {
         let gone = node.delete(key.clone()).await.expect("decided");
         assert!(gone.found && gone.revision > set);
         assert!(!other.delete(key.clone()).await.expect("decided").found);
-        assert!(matches!(
+        assert_matches!(
             swap(node, Expect::Revision(set), "6").await,
             Swap::Mismatch { actual: None, .. }
-        ));
+        );
     }
     // `submit` returns the same outcome.
     let outcome = async |command| nodes[0].submit(command).await.expect("decided");
-    assert!(matches!(outcome(set("k", "v")).await, Outcome::Set { .. }));
-    assert!(matches!(
+    assert_matches!(outcome(set("k", "v")).await, Outcome::Set { .. });
+    assert_matches!(
         outcome(Command::Delete { key: "k".into() }).await,
         Outcome::Deleted { found: true, .. }
-    ));
+    );
     let absent =
         Command::CompareAndSet { key: "k".into(), expect: Expect::Revision(1), value: "v".into() };
-    assert!(matches!(outcome(absent).await, Outcome::Mismatch { actual: 0, .. }));
+    assert_matches!(outcome(absent).await, Outcome::Mismatch { actual: 0, .. });
     end_all(&nodes).await;
 }
 
@@ -168,22 +169,20 @@ pub(super) async fn typed_values(fixture: &Fixture<'_>) {
         refused(node.parcels().compare_and_set("k", Some(&seven), &broken).await),
         refused(node.parcels().compare_and_set_with("k", Expect::Absent, &broken).await),
     ] {
-        assert!(matches!(&why, Refusal::Codec { why } if !why.is_empty()), "{why:?}");
+        assert_matches!(&why, Refusal::Codec { why } if !why.is_empty());
     }
     assert_eq!(node.status().await.expect("it runs").last_index, before, "nothing was written");
     assert_eq!(node.parcels().get("k").await, Ok(Some(seven)));
     for other in ["", "\u{1}", "\u{1}\u{1}x\0, and more than belongs to it"] {
         node.set("k", other).await.expect("committed");
         let why = refused(node.parcels().get("k").await);
-        assert!(
-            matches!(&why, Refusal::Codec { why } if why.contains("\"k\"") && why.contains("Parcel")),
-            "{why}"
+        assert_matches!(
+            &why,
+            Refusal::Codec { why } if why.contains("\"k\"") && why.contains("Parcel")
         );
-        assert!(
-            matches!(
-                refused(node.parcels().get_with("k", Read::Local).await),
-                Refusal::Codec { .. }
-            ),
+        assert_matches!(
+            refused(node.parcels().get_with("k", Read::Local).await),
+            Refusal::Codec { .. },
             "{other:?}"
         );
     }

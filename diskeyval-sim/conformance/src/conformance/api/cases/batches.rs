@@ -1,5 +1,7 @@
 //! Batches, counters, and writes that depend on the present value.
 
+use std::assert_matches;
+
 use diskeyval_core::host::{Added, Swap, wait};
 use diskeyval_core::{Batch, Expect, Op, OpResult, Read, Refusal};
 
@@ -69,7 +71,7 @@ pub(super) async fn counters(fixture: &Fixture<'_>) {
             scope.spawn(move || {
                 wait(async {
                     for _ in 0..20 {
-                        assert!(matches!(node.add("visits", 2).await, Ok(Added::Value { .. })));
+                        assert_matches!(node.add("visits", 2).await, Ok(Added::Value { .. }));
                     }
                 })
             });
@@ -102,7 +104,7 @@ pub(super) async fn values_that_depend_on_the_present_one(fixture: &Fixture<'_>)
     assert_eq!(value(&node, "log").await.as_deref(), Some("first,second"));
 
     let mismatch = node.compare_and_delete("log", Expect::Absent).await.expect("decided");
-    assert!(matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(changed)));
+    assert_matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(changed));
     assert!(
         node.compare_and_delete("log", Expect::Revision(changed)).await.expect("decided").swapped()
     );
@@ -145,7 +147,7 @@ pub(super) async fn deleted_if_as_expected(client: &Client) {
     let revision = client.set("expected", "2").await.expect("written").revision;
     let mismatch =
         client.compare_and_delete("expected", Expect::value("1")).await.expect("decided");
-    assert!(matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(revision)));
+    assert_matches!(mismatch, Swap::Mismatch { actual, .. } if actual == Some(revision));
     assert!(
         client.compare_and_delete("expected", Expect::value("2")).await.expect("decided").swapped()
     );

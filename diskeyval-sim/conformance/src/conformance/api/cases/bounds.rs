@@ -1,5 +1,6 @@
 //! Limits: sizes, pending requests, the log, and timeouts.
 
+use std::assert_matches;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
@@ -72,10 +73,10 @@ pub(super) async fn too_much_at_once(fixture: &Fixture<'_>) {
     assert!(reads.iter_mut().all(|read| read.try_take().is_none()));
     node.end().await;
     for write in writes {
-        assert!(matches!(
+        assert_matches!(
             write.await,
             Err(Error::Refused(Refusal::Stopped) | Error::Unknown(Doubt::Stopped))
-        ));
+        );
     }
     for read in reads {
         assert_eq!(refused(read.await), Refusal::Stopped);
@@ -113,7 +114,7 @@ const BUDGET: Duration = Duration::from_millis(150);
 async fn waits<T: Debug>(what: &str, call: impl Future<Output = Result<T, Error>>) {
     let before = Instant::now();
     let why = refused(call.await);
-    assert!(matches!(&why, Refusal::NoQuorum { why } if why.contains("n2")), "{what}: {why:?}");
+    assert_matches!(&why, Refusal::NoQuorum { why } if why.contains("n2"), "{what}: {why:?}");
     assert!(Error::Refused(why).is_retryable());
     assert!(before.elapsed() >= BUDGET, "{what}: the budget was not used");
     assert!(before.elapsed() < LONG_TIMEOUT, "{what}: it has used that of the configuration");
@@ -142,10 +143,10 @@ pub(super) async fn a_call_uses_its_budget(fixture: &Fixture<'_>) {
     })
     .await;
     // A timeout of zero is valid, too.
-    assert!(matches!(
+    assert_matches!(
         refused(node.with_timeout(Duration::ZERO).set("k", "w").await),
         Refusal::NoQuorum { .. }
-    ));
+    );
     // A request that needs no other node is answered at once, with any timeout.
     let node = nodes[0].with_timeout(Duration::MAX);
     assert!(node.get_with("k", Read::Local).await.expect("it only looks").is_some());
@@ -172,7 +173,8 @@ pub(super) async fn what_is_not_known(fixture: &Fixture<'_>) {
         leader.status().await.expect("it runs");
         leader.end().await;
         let (write, change) = (pending.await, change.await);
-        assert_eq!(refused(read.await), Refusal::Stopped, "a read has no effect that could be in doubt");
+        let why = refused(read.await);
+        assert_eq!(why, Refusal::Stopped, "a read has no effect that could be in doubt");
         for error in [late.as_ref().err(), write.as_ref().err(), change.as_ref().err()] {
             let error = error.expect("nothing is decided without a majority");
             match error {
@@ -181,7 +183,8 @@ pub(super) async fn what_is_not_known(fixture: &Fixture<'_>) {
                 Error::Refused(other) => panic!("{other:?}"),
             }
         }
-        matches!(late, Err(Error::Unknown(Doubt::Deadline { why })) if why.contains(others[0].id().as_str()))
+        matches!(late, Err(Error::Unknown(Doubt::Deadline { why }))
+            if why.contains(others[0].id().as_str()))
             && write == Err(Error::Unknown(Doubt::Stopped))
             && change == Err(Error::Unknown(Doubt::Stopped))
     })

@@ -1,5 +1,6 @@
 //! Certificates: which ones are accepted, and how they are replaced while nodes run.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
@@ -18,7 +19,7 @@ pub(super) async fn certificates(fixture: &Fixture<'_>) {
     let mut config = fixture.config("n1");
     config.tls = fixture.config("n2").tls;
     let error = fixture.refusal(config);
-    assert!(matches!(error, StartError::Config(ConfigError::BadTls { .. })), "{error:?}");
+    assert_matches!(error, StartError::Config(ConfigError::BadTls { .. }));
     assert!(error.to_string().contains("n2"), "{error}");
 
     // Two of three certificates are valid, and the third is signed by another authority.
@@ -56,9 +57,9 @@ pub(super) async fn certificates(fixture: &Fixture<'_>) {
     })
     .await;
     let why = refused(nodes[2].wait_ready(Duration::from_millis(300)).await);
-    assert!(matches!(why, Refusal::NotAdmitted { .. }), "{why:?}");
+    assert_matches!(why, Refusal::NotAdmitted { .. });
     let why = refused(nodes[2].wait_leader(Duration::ZERO).await);
-    assert!(matches!(why, Refusal::NoQuorum { .. }), "{why:?}");
+    assert_matches!(why, Refusal::NoQuorum { .. });
     assert!(!nodes[2].ready() && nodes[2].fault().is_none());
     end_all(&nodes).await;
 }
@@ -70,20 +71,14 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
     let own = |name: &str| fixture.config(name).tls.expect("it has some");
     let bad = async |tls: Tls| renew(&nodes[0], tls).await.expect_err("it must not be taken");
     let error = bad(own("n2")).await;
-    assert!(
-        matches!(&error, RenewalError::Bad(why) if why.to_string().contains("n2")),
-        "{error:?}"
-    );
+    assert_matches!(&error, RenewalError::Bad(why) if why.to_string().contains("n2"));
     let error = bad(Tls { key: own("n2").key, ..own("n1") }).await;
-    assert!(
-        matches!(&error, RenewalError::Bad(ConfigError::BadTls { part: "key", .. })),
-        "{error:?}"
-    );
+    assert_matches!(&error, RenewalError::Bad(ConfigError::BadTls { part: "key", .. }));
     wait_for_event(&mut events, "that they were refused", |event| {
         matches!(event, Event::CertsRefused { .. })
     })
     .await;
-    assert!(matches!(nodes[0].reload().await, Err(RenewalError::NoFiles)));
+    assert_matches!(nodes[0].reload().await, Err(RenewalError::NoFiles));
     nodes[0].set("k", "before").await.expect("what was in force stays in force");
 
     // From now on, all nodes also trust another authority; then this node gets a certificate from
@@ -110,7 +105,7 @@ pub(super) async fn certificates_are_renewed(fixture: &Fixture<'_>) {
         nodes[0].status().await.expect("it runs").certificates.expect("a driver tells");
     assert_eq!(certificates.ca.len(), 2);
     end_all(&nodes).await;
-    assert!(matches!(renew(&nodes[0], own("n1")).await, Err(RenewalError::Ended(_))));
+    assert_matches!(renew(&nodes[0], own("n1")).await, Err(RenewalError::Ended(_)));
 }
 
 /// Returns a certificate from this authority for a node.
@@ -207,7 +202,8 @@ pub(super) async fn an_authority_that_is_trusted_no_more(fixture: &Fixture<'_>) 
     while cut.len() < 2 {
         wait_for_event(&mut events, "that both links are cut", |event| {
             matches!(event, Event::LinkDown { peer, why }
-                if why.to_string().contains("this end refuses the certificate") && cut.insert(peer.clone()))
+                if why.to_string().contains("this end refuses the certificate")
+                    && cut.insert(peer.clone()))
         })
         .await;
     }

@@ -1,5 +1,6 @@
 //! Clients that are no members.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use diskeyval_core::host::certs::{Authority, Issued};
@@ -71,18 +72,18 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     let found = client.get_with("k", Read::Local).await.expect("read").expect("present");
     assert_eq!((found.revision, client.exists("none").await.expect("read")), (revision, false));
     let swap = client.compare_and_set("k", Expect::Revision(revision), "2").await.expect("written");
-    assert!(matches!(swap, Swap::Swapped { .. }));
+    assert_matches!(swap, Swap::Swapped { .. });
     batches::deleted_if_as_expected(&client).await;
     let change = |old: Option<&[u8]>| [old.unwrap_or_default(), b"!"].concat();
     client.update("k", change).await.expect("written");
-    assert!(matches!(client.add("n", 2).await, Ok(Added::Value { value: 2, .. })));
+    assert_matches!(client.add("n", 2).await, Ok(Added::Value { value: 2, .. }));
     assert!(client.batch([Op::set("a", "1"), Op::delete("k")]).await.expect("written").applied);
     client.set_with("b", "1", LONG).await.expect("written");
     assert!(client.expire("b", Expiry::Never).await.expect("written"));
     assert!(client.get_and_expire("b", Expiry::Never).await.expect("written").is_some());
     assert!(client.delete("b").await.expect("written").found);
     client.parcels().set("typed", &Parcel::default()).await.expect("written");
-    assert!(matches!(client.submit(set("c", "1")).await, Ok(Outcome::Set { .. })));
+    assert_matches!(client.submit(set("c", "1")).await, Ok(Outcome::Set { .. }));
     assert!(client.submit_batch(Batch::from(Op::add("n", 1))).await.expect("written").applied);
     assert_eq!(
         client.submit_get("n", Read::Lease).await.expect("read").expect("present").value,
@@ -98,8 +99,9 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     client.wait_serving(LONG_TIMEOUT).await.expect("a node serves it");
     let view = cluster.nodes[0].view_with(Read::Linearizable).await.expect("read");
     assert_eq!((client.len().await, client.is_empty().await), (Ok(view.len()), Ok(false)));
-    assert!(
-        matches!(refused(client.view().await.map(drop)), Refusal::ByNode { why, .. } if why.contains("`scan`"))
+    assert_matches!(
+        refused(client.view().await.map(drop)),
+        Refusal::ByNode { why, .. } if why.contains("`scan`")
     );
 
     let mut watcher = client.watch(KeyRange::one("a")).await.expect("watched");
@@ -116,7 +118,10 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     client.set("a", "2").await.expect("written");
     let restarted = client.get("a").await.expect("read");
     assert_eq!(restarted.as_deref(), Some(&b"2"[..]));
-    let is_update = |event: Option<WatchEvent>| matches!(event, Some(WatchEvent::Update(update)) if update.value.as_deref() == Some(b"2"));
+    let is_update = |event: Option<WatchEvent>| match event {
+        Some(WatchEvent::Update(update)) => update.value.as_deref() == Some(b"2"),
+        _ => false,
+    };
     assert!(is_update(watcher.next().await));
     until("it sees the new value", async || is_update(present.next().await)).await;
     assert!(!lease.is_lost() && !lock.is_lost() && !leads.is_lost());
@@ -134,7 +139,7 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     renew(&client, tls(&cluster.authority, issued)).await.expect("it is good");
     client.stop();
     client.end().await;
-    assert!(matches!(refused(client.with_timeout(LONG).get("a").await), Refusal::Stopped));
+    assert_matches!(refused(client.with_timeout(LONG).get("a").await), Refusal::Stopped);
     end_all(&cluster.nodes).await;
 }
 

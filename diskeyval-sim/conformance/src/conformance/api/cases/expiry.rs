@@ -1,5 +1,6 @@
 //! Keys that expire, leases and locks.
 
+use std::assert_matches;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -38,10 +39,10 @@ pub(super) async fn keys_that_expire(fixture: &Fixture<'_>) {
         (3, None, None)
     );
     assert!(view.expires_in(b"parcel").is_some_and(|left| left > TTL));
-    assert!(matches!(
+    assert_matches!(
         refused(nodes[0].set_with("k", "v", Duration::ZERO).await),
         Refusal::BadBatch { .. }
-    ));
+    );
     end_all(&nodes).await;
 }
 

@@ -1,5 +1,6 @@
 //! The start of a cluster by an operator.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use diskeyval_core::Refusal;
@@ -22,12 +23,14 @@ pub(super) async fn members_wait_for_init(fixture: &Fixture<'_>) {
     };
     let mut nodes = vec![start(members[0]).await, start(members[1]).await];
     let hasty = nodes[0].with_timeout(Duration::from_millis(200));
-    assert!(
-        matches!(refused(hasty.init().await), Refusal::NotInitialized { why } if why.contains("n3"))
+    assert_matches!(
+        refused(hasty.init().await),
+        Refusal::NotInitialized { why } if why.contains("n3")
     );
     nodes.push(start(members[2]).await);
-    assert!(
-        matches!(refused(hasty.set("k", "v").await), Refusal::NoQuorum { why } if why.contains("node.init()"))
+    assert_matches!(
+        refused(hasty.set("k", "v").await),
+        Refusal::NoQuorum { why } if why.contains("node.init()")
     );
 
     assert_eq!(nodes[1].init().await, Ok(true));

@@ -1,5 +1,6 @@
 //! Transfers of leadership, and the end of a node.
 
+use std::assert_matches;
 use std::net::TcpStream;
 use std::thread;
 
@@ -40,7 +41,7 @@ pub(super) async fn leadership_goes_where_it_is_wanted(fixture: &Fixture<'_>) {
     }
     nodes[1].add_learner(member("n4")).await.expect("announced");
     let why = hindrance(&nodes[0], Some("n4")).await;
-    assert!(matches!(&why, Hindrance::NotLinked { node, .. } if *node == id("n4")), "{why:?}");
+    assert_matches!(&why, Hindrance::NotLinked { node, .. } if *node == id("n4"));
     let n4 = fixture.start(fixture.joiner("n4", &nodes[0]));
     n4.wait_ready(LONG_TIMEOUT).await.expect("a learner serves");
     assert_eq!(hindrance(&nodes[0], Some("n4")).await, Hindrance::NotInItsSeat { node: id("n4") });
@@ -58,7 +59,7 @@ pub(super) async fn leadership_goes_where_it_is_wanted(fixture: &Fixture<'_>) {
     })
     .await;
     let why = hindrance(&others[1], Some(gone.as_str())).await;
-    assert!(matches!(&why, Hindrance::NotLinked { node, .. } if node == gone), "{why:?}");
+    assert_matches!(&why, Hindrance::NotLinked { node, .. } if node == gone);
     end_all(&[leader, others[1].clone()]).await;
 
     let alone = fixture.alone(fixture.config("n1")).await;

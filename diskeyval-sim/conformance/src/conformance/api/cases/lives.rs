@@ -1,5 +1,6 @@
 //! Directories, and what they preserve across restarts of a node.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -122,21 +123,18 @@ pub(super) async fn a_damaged_file(fixture: &Fixture<'_>) {
 
     let node = fixture.start(fixture.durable("n1"));
     let is_named = |why: &str| why.contains(&name);
-    assert!(matches!(standing(&node).await, Standing::Damaged(why) if is_named(&why)));
+    assert_matches!(standing(&node).await, Standing::Damaged(why) if is_named(&why));
     let soon = node.with_timeout(Duration::from_millis(100));
     for why in [
         refused(soon.set("k", "v").await),
         refused(soon.get("k1").await),
         refused(soon.get_with("k1", Read::Local).await),
     ] {
-        assert!(
-            matches!(&why, Refusal::Damaged(damage) if is_named(&damage.to_string())),
-            "{why:?}"
-        );
+        assert_matches!(&why, Refusal::Damaged(damage) if is_named(&damage.to_string()));
     }
     assert!(!node.ready() && node.fault().is_none());
     let why = refused(soon.wait_ready(Duration::ZERO).await);
-    assert!(matches!(&why, Refusal::NotAdmitted { why } if is_named(why)), "{why:?}");
+    assert_matches!(&why, Refusal::NotAdmitted { why } if is_named(why));
 
     // No other node can admit it again, so an operator has to decide.
     let done = node
@@ -216,10 +214,7 @@ pub(super) async fn a_quorum_lost_for_good(fixture: &Fixture<'_>) {
     assert_eq!((&done.node, Some(done.former)), (&id("n1"), former));
     assert!(done.kept >= done.committed && done.left_out.is_empty(), "{done:?}");
     let why = refused(change.await);
-    assert!(
-        matches!(&why, Refusal::NoQuorum { why } if why.contains("recovered alone")),
-        "{why:?}"
-    );
+    assert_matches!(&why, Refusal::NoQuorum { why } if why.contains("recovered alone"));
     survivor.wait_ready(LONG_TIMEOUT).await.expect("it serves");
     assert_eq!(survivor.status().await.expect("it runs").cluster_id, Some(done.cluster));
     assert_eq!(value(survivor, "k").await.as_deref(), Some("v"));
@@ -251,7 +246,7 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
         nodes[0].get_with("k9", Read::Local).await.expect("read").expect("its own write").revision;
     let dir = fixture.dir("n1");
     let used = Recoverable::open(&dir).map(|_| ()).expect_err("a node is at work there");
-    assert!(matches!(used, RecoverError::Directory(StartError::DirectoryInUse { .. })), "{used:?}");
+    assert_matches!(used, RecoverError::Directory(StartError::DirectoryInUse { .. }));
     end_all(&nodes).await;
 
     // Opening the directory changes nothing.
@@ -264,7 +259,7 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
         found.report()
     );
     let held = fixture.refusal(fixture.durable("n1"));
-    assert!(matches!(held, StartError::DirectoryInUse { .. }), "{held:?}");
+    assert_matches!(held, StartError::DirectoryInUse { .. });
     drop(found);
     assert_eq!(contents(&dir), before);
 
@@ -280,18 +275,15 @@ pub(super) async fn a_directory_that_is_left(fixture: &Fixture<'_>) {
 
     let again = Recoverable::open(&dir).map(|_| ()).expect_err("it was done");
     let is_alone = |why: &str| why.contains("only voter");
-    assert!(
-        matches!(&again, RecoverError::Recovery(NoRecovery::Nothing { why, .. }) if is_alone(why)),
-        "{again:?}"
+    assert_matches!(
+        &again,
+        RecoverError::Recovery(NoRecovery::Nothing { why, .. }) if is_alone(why)
     );
     let nowhere = fixture.dir("nowhere");
     let missing = Recoverable::open(&nowhere).map(|_| ()).expect_err("there is none");
-    assert!(
-        matches!(missing, RecoverError::Directory(StartError::Directory { .. })),
-        "{missing:?}"
-    );
+    assert_matches!(missing, RecoverError::Directory(StartError::Directory { .. }));
     assert!(!fixture.is_there("nowhere"));
     fs::create_dir(&nowhere).expect("made");
     let empty = Recoverable::open(&nowhere).map(|_| ()).expect_err("there is nothing");
-    assert!(matches!(&empty, RecoverError::Recovery(NoRecovery::Nothing { .. })), "{empty:?}");
+    assert_matches!(&empty, RecoverError::Recovery(NoRecovery::Nothing { .. }));
 }

@@ -1,5 +1,6 @@
 //! Changes of the members.
 
+use std::assert_matches;
 use std::fs;
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ pub(super) async fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) 
     let mut events = n4.events().expect("room for a reader");
     assert_eq!(n4.members().await, Ok(Vec::new()), "it belongs to nobody yet");
     let waiting = n4.wait_ready(Duration::ZERO).await;
-    assert!(matches!(waiting, Err(Error::Refused(Refusal::NotAdmitted { .. }))), "{waiting:?}");
+    assert_matches!(waiting, Err(Error::Refused(Refusal::NotAdmitted { .. })));
 
     // Any node accepts the request, and the name is enough: the new node announces its port itself.
     let added = nodes[1].add_learner(member("n4")).await.expect("announced");
@@ -56,11 +57,8 @@ pub(super) async fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) 
     let soon = n4.with_timeout(Duration::from_millis(100));
     let waits = soon.wait_ready(Duration::ZERO).await;
     let is_named = |why: &str| why.contains("removed from");
-    assert!(
-        matches!(&waits, Err(Error::Refused(Refusal::NotAdmitted { why })) if is_named(why)),
-        "{waits:?}"
-    );
-    assert!(matches!(soon.set("k", "late").await, Err(Error::Refused(_))), "it serves nobody");
+    assert_matches!(&waits, Err(Error::Refused(Refusal::NotAdmitted { why })) if is_named(why));
+    assert_matches!(soon.set("k", "late").await, Err(Error::Refused(_)), "it serves nobody");
     assert_eq!(part(&nodes[2], "n4").await, None);
     nodes[0].set("k", "after").await.expect("the others go on");
 
@@ -145,7 +143,7 @@ pub(super) async fn removed_while_it_was_away(fixture: &Fixture<'_>) {
     })
     .await;
     let why = standing(&back).await;
-    assert!(matches!(&why, Standing::Removed(_)), "{why:?}");
+    assert_matches!(&why, Standing::Removed(_));
     assert_eq!(back.metrics().elections_started, 0);
     assert!(!back.is_leader() && !back.ready());
     for node in &rest {

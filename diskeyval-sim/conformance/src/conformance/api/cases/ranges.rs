@@ -1,5 +1,6 @@
 //! Scans, watches and backups.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
@@ -101,8 +102,8 @@ pub(super) async fn each_update_once(fixture: &Fixture<'_>) {
     assert!(told(updates(&mut one, 6).await).into_iter().eq(of_one));
     let removed = nodes[1].delete("k7").await.expect("committed").revision;
     let update = one.next().await.expect("it runs");
-    assert!(matches!(&update, WatchEvent::Update(update)
-        if update.revision == removed && update.value.is_none() && update.previous.is_some()));
+    assert_matches!(&update, WatchEvent::Update(update)
+        if update.revision == removed && update.value.is_none() && update.previous.is_some());
     assert_eq!(one.end(), None);
     end_all(&nodes).await;
     assert!(one.next().await.is_none() && one.is_over(), "the watch ends with the node");
@@ -303,19 +304,16 @@ pub(super) async fn backups(fixture: &Fixture<'_>) {
             .collect()
     };
     assert_eq!(pairs(&backup.view()), state);
-    assert!(matches!(
+    assert_matches!(
         save_backup(nodes[0].backup(Read::Local).await.expect("read"), &file),
         Err(BackupError::File { .. })
-    ));
+    );
     end_all(&nodes).await;
 
     let dir = fixture.dir("n1");
     let restored = restore(backup.clone(), &dir, id("n1"), 0).expect("restored");
     assert!(restored.revision > revision);
-    assert!(matches!(
-        restore(backup.clone(), &dir, id("n1"), 0),
-        Err(BackupError::NotEmpty { .. })
-    ));
+    assert_matches!(restore(backup.clone(), &dir, id("n1"), 0), Err(BackupError::NotEmpty { .. }));
     let node = fixture.alone(fixture.durable("n1")).await;
     assert_eq!(pairs(&node.view().await.expect("it runs")), state);
     assert!(node.set("a", "new").await.expect("committed").revision > restored.revision);
@@ -324,7 +322,7 @@ pub(super) async fn backups(fixture: &Fixture<'_>) {
     let replica = waiting_replica(fixture);
     assert!(replica.init_from(backup.clone()).await.expect("restored").revision > revision);
     assert_eq!(pairs(&replica.view().await.expect("it serves")), state);
-    assert!(matches!(refused(replica.init_from(backup).await), Refusal::NotInitialized { .. }));
+    assert_matches!(refused(replica.init_from(backup).await), Refusal::NotInitialized { .. });
     time_since_a_backup_counts(fixture, &replica).await;
 }
 

@@ -1,5 +1,6 @@
 //! Transactions, mirrors, holders, and stores by configuration.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -60,7 +61,7 @@ async fn move_a_key<K>(store: &Store<K>, node: &Node, other: &Node) {
             .await
     };
     assert_eq!(with(LONG_TIMEOUT, Err(DENIED)).await, Err(DENIED));
-    assert!(matches!(refused(with(Duration::ZERO, Ok(())).await), Refusal::BadTtl { .. }));
+    assert_matches!(refused(with(Duration::ZERO, Ok(())).await), Refusal::BadTtl { .. });
     assert_eq!(store.transaction(|tx| tx.get("to")).await, Ok(Some("abcd".into())));
 }
 
@@ -92,10 +93,10 @@ pub(super) async fn transactions(fixture: &Fixture<'_>) {
     assert_eq!(node.parcels().try_update("parcel", double).await, Ok(1));
     assert_eq!(node.transaction(|tx| parcels.get_in(tx, "parcel")).await, Ok(Some(parcel(14))));
     assert_eq!(node.parcels().get_and_expire("parcel", LONG_TIMEOUT).await, Ok(Some(parcel(14))));
-    assert!(matches!(
+    assert_matches!(
         refused(node.transaction(|tx| parcels.get_in(tx, "seats")).await),
         Refusal::Codec { .. }
-    ));
+    );
     client.end().await;
     end_all(&cluster.nodes).await;
 }
@@ -164,7 +165,7 @@ pub(super) async fn mirrors(fixture: &Fixture<'_>) {
     node.parcels().set("flags/c", &Parcel::default()).await.expect("committed");
     let mut typed = node.parcels().mirror("flags/").await.expect("read");
     assert_eq!(typed.get("flags/c"), Ok(Some(Parcel::default())));
-    assert!(matches!(refused(typed.get("flags/a")), Refusal::Codec { .. }));
+    assert_matches!(refused(typed.get("flags/a")), Refusal::Codec { .. });
     node.delete("flags/a").await.expect("committed");
     let view = typed.changed().await.expect("it runs");
     assert!(
@@ -220,9 +221,10 @@ pub(super) async fn a_node_or_a_client(fixture: &Fixture<'_>) {
     let issued = authority.issue_client("web").expect("a certificate");
     let (key, ca, port) = (&issued.key_pem, authority.cert_pem(), free());
     let nodes = [format!("127.0.0.1:{}", port_of(&port))];
-    let json = serde_json::json!({"client": {"name": "web", "nodes": nodes, "tls": {"cert": issued.cert_pem, "key": key, "ca": ca}}});
+    let tls = serde_json::json!({"cert": issued.cert_pem, "key": key, "ca": ca});
+    let json = serde_json::json!({"client": {"name": "web", "nodes": nodes, "tls": tls}});
     let config: StoreConfig = serde_json::from_value(json).expect("a configuration");
-    assert!(matches!(&config, StoreConfig::Client(ClientConfig { name, .. }) if name == "web"));
+    assert_matches!(&config, StoreConfig::Client(ClientConfig { name, .. }) if name == "web");
     assert!(open(config).is_none());
 
     let listeners = NAMES.map(|name| (name, free()));

@@ -1,5 +1,6 @@
 //! The flight recorder, and full recordings.
 
+use std::assert_matches;
 use std::fs;
 
 use diskeyval_core::Config;
@@ -31,7 +32,7 @@ pub(super) async fn both(fixture: &Fixture<'_>) {
             |(_, note)| matches!(note, Note::Requests(done) if done.kind == RequestKind::Write)
         )
     );
-    assert!(matches!(notes.last(), Some((_, Note::Ended(None)))));
+    assert_matches!(notes.last(), Some((_, Note::Ended(None))));
 
     assert_eq!(files_of(&dir).count(), nodes.len());
     for file in files_of(&dir) {

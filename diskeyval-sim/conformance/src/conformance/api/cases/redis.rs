@@ -1,5 +1,6 @@
 //! Redis clients.
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
@@ -139,7 +140,7 @@ pub(super) async fn passwords(fixture: &Fixture<'_>) {
     let mut config = fixture.config("n1");
     config.redis = Redis::listen("0.0.0.0", 0).ok();
     let refusal = fixture.refusal(config.clone());
-    assert!(matches!(refusal, StartError::Config(ConfigError::OpenRedis { .. })), "{refusal:?}");
+    assert_matches!(refusal, StartError::Config(ConfigError::OpenRedis { .. }));
     config.redis = config.redis.map(|redis| redis.password("open-sesame"));
     assert!(!format!("{config:?}").contains("sesame"));
     let node = fixture.alone(config).await;

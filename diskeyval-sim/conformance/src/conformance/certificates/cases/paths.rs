@@ -35,7 +35,7 @@ fn shown(row: &[super::super::issuer::Ca]) -> Vec<&CertificateDer<'static>> {
 }
 
 pub(super) const CASES: &[Case] = &[
-    // ---- Issuer -----------------------------------------------------------------------------------
+    // ---- Issuer ---------------------------------------------------------------------------------
     good(
         "an-intermediate",
         RCGEN,
@@ -226,7 +226,7 @@ pub(super) const CASES: &[Case] = &[
             by(&row[199], |_| {}).with(&shown(&row))
         },
     },
-    // ---- Validity ---------------------------------------------------------------------------------
+    // ---- Validity -------------------------------------------------------------------------------
     bad("expired", RCGEN, "expired", EXPIRED, |issuer| {
         issuer.leaf(|params| params.not_after = date_time_ymd(2020, 1, 1))
     }),
@@ -244,7 +244,7 @@ pub(super) const CASES: &[Case] = &[
     bad("no-date", HAND, "valid until the 13th month", UNREADABLE, |issuer| {
         issuer.sign(&ByHand { not_after: b"29981301000000Z", ..ours() })
     }),
-    // ---- Usage ------------------------------------------------------------------------------------
+    // ---- Usage ----------------------------------------------------------------------------------
     good("no-usage", RCGEN, "no extended key usage: all are allowed", |issuer| usages(issuer, &[])),
     Case {
         name: "server-only",
@@ -280,7 +280,7 @@ pub(super) const CASES: &[Case] = &[
         USAGE,
         |issuer| usages(issuer, &[ExtendedKeyUsagePurpose::Any]),
     ),
-    // ---- Keys and signatures ----------------------------------------------------------------------
+    // ---- Keys and signatures --------------------------------------------------------------------
     good("p384", RCGEN, "a key on the curve P-384", |issuer| {
         issuer.of_kind(&PKCS_ECDSA_P384_SHA384)
     }),
@@ -329,7 +329,7 @@ pub(super) const CASES: &[Case] = &[
         "it names two ways of signing",
         |issuer| issuer.sign(&ByHand { two_algorithms: true, ..ours() }),
     ),
-    // ---- Format -----------------------------------------------------------------------------------
+    // ---- Format ---------------------------------------------------------------------------------
     good(
         "an-unknown-extension",
         RCGEN,
