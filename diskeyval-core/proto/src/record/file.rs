@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 pub const FLIGHT_VERSION: u16 = 1;
 
 /// The version of full recordings that this program writes and reads.
-pub const FULL_VERSION: u16 = 7;
+pub const FULL_VERSION: u16 = 8;
 
 /// The most plain bytes in a block.
 const BLOCK: usize = 1 << 20;

@@ -140,7 +140,7 @@ fn a_full_recording_of_the_release_before_is_refused_with_the_remedy() {
     let why = replayed(&file).expect_err("another version").to_string();
     assert_eq!(
         why,
-        "it has version 6, and this program reads version 7: use the program that has written it"
+        "it has version 7, and this program reads version 8: use the program that has written it"
     );
 }
 
