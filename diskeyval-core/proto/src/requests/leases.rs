@@ -513,8 +513,10 @@ impl PendingRequests {
 
 /// Returns `true` if another attempt to end a lease can succeed. A second one does no harm.
 fn is_temporary(error: &Error) -> bool {
-    error.is_retryable()
-        || matches!(error, Error::Unknown(doubt) if !matches!(doubt, Doubt::Stopped | Doubt::Halted(_)))
+    match error {
+        Error::Refused(_) => error.is_retryable(),
+        Error::Unknown(doubt) => !matches!(doubt, Doubt::Stopped | Doubt::Halted(_)),
+    }
 }
 
 /// Returns the first leases whose time has come, in the order of their numbers.

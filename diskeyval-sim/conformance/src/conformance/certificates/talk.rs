@@ -92,6 +92,9 @@ impl Message {
             }
             Ok((2, _)) => Ok(Message::Confirm),
             Ok((3, rest)) => postcard::from_bytes(rest).map(Message::Goodbye),
+            // A peer that repeats the versions of the node gets a code, fields and a text.
+            Ok((12, rest)) => postcard::from_bytes::<(u16, Vec<u8>, String)>(rest)
+                .map(|(_, _, text)| Message::Goodbye(text)),
             _ => Ok(Message::Other),
         };
         let word = word.unwrap_or_else(|why| panic!("a node says what nobody understands: {why}"));

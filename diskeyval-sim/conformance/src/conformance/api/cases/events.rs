@@ -168,19 +168,22 @@ pub(super) async fn what_else_is_told(fixture: &Fixture<'_>) {
     nodes[0].transfer_leadership(Some(&id("n2")), LONG_TIMEOUT).await.expect("it leads");
     nodes[0].transfer_leadership(Some(&id("n1")), LONG_TIMEOUT).await.expect("it leads");
     let term = nodes[0].status().await.expect("it runs").term;
-    wait_for_event(
-        &mut events,
-        "that it leads",
-        |event| matches!(event, Event::Leader { leader: Some(leader), term: reign } if *leader == id("n1") && *reign <= term),
-    ).await;
+    wait_for_event(&mut events, "that it leads", |event| match event {
+        Event::Leader { leader: Some(leader), term: reign } => {
+            *leader == id("n1") && *reign <= term
+        }
+        _ => false,
+    })
+    .await;
     let port = nodes[2].local_addr().port();
     nodes[2].end().await;
     let third = Identity::Node(id("n3"));
-    wait_for_event(
-        &mut events,
-        "that n3 has said goodbye",
-        |event| matches!(event, Event::LinkDown { peer, why: CloseReason::Goodbye(_) } if *peer == third),
-    )
+    wait_for_event(&mut events, "that n3 has said goodbye", |event| match event {
+        Event::LinkDown { peer, why: CloseReason::Goodbye(why) } => {
+            *peer == third && **why == CloseReason::Stopping
+        }
+        _ => false,
+    })
     .await;
     wait_for_event(
         &mut events,
