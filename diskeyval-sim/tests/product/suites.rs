@@ -2,11 +2,14 @@
 //! they count the threads and file descriptors of their process.
 //!
 //! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case
-//! selects that case.
+//! selects that case. Plain `cargo test` runs a sample.
 
 use std::io::{self, Write};
 use std::process::{Command, ExitCode, Output};
 use std::{env, thread};
+
+#[path = "sample.rs"]
+mod sample;
 
 const SUITE: &str = "DISKEYVAL_SUITE";
 
@@ -23,11 +26,18 @@ pub(crate) fn main(suites: &[Suite]) -> ExitCode {
         return run();
     }
     let shards = |name| if name == "api" { API_SHARDS } else { 1 };
+    // The sample is a quarter of the calls of programs. What is asked for by name runs in full.
+    let is_sample = sample::is_sample()
+        && env!("CARGO_CRATE_NAME") == "suites"
+        && env::args().skip(1).all(|word| word.starts_with('-'));
+    let is_wanted = |part: &(&str, usize)| !is_sample || *part == ("api", 0);
     let outputs: Vec<Output> = thread::scope(|scope| {
         let parts =
             suites.iter().flat_map(|(name, _)| (0..shards(*name)).map(move |shard| (*name, shard)));
-        let running: Vec<_> =
-            parts.map(|(name, shard)| scope.spawn(move || run(name, shard))).collect();
+        let running: Vec<_> = parts
+            .filter(is_wanted)
+            .map(|(name, shard)| scope.spawn(move || run(name, shard)))
+            .collect();
         running.into_iter().map(|thread| thread.join().expect("no panic")).collect()
     });
     if outputs.iter().all(|output| output.status.success()) {

@@ -15,6 +15,13 @@ fn the_table_of_costs_is_current() {
     let page = fs::read_to_string(&path).expect("the page");
     let (before, rest) = page.split_once(BEGINNING).expect("the beginning of the table");
     let (stored, after) = rest.split_once(END).expect("the end of the table");
+    if crate::sample::is_sample() {
+        let measured = table(&rows()[..1], SEEDS).unwrap_or_else(|violation| panic!("{violation}"));
+        return assert!(
+            stored.contains(measured.trim_end()),
+            "the first row is stale:\n{measured}"
+        );
+    }
     let measured =
         format!("\n{}", table(&rows(), SEEDS).unwrap_or_else(|violation| panic!("{violation}")));
     if env::var_os("UPDATE").is_some() {

@@ -13,6 +13,7 @@ use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::common::{prints, scratch, told, word_after};
 use crate::repeats::repeats;
+use crate::stride;
 
 fn short() -> Wishes {
     Wishes { hostile: Some(Duration::from_secs(2)), ..Wishes::default() }
@@ -25,7 +26,7 @@ fn passes(ran: &Ran) -> u128 {
 
 #[test]
 fn a_seed_is_the_same_run_twice_in_one_process() {
-    for seed in 0..repeats(6, 20) {
+    for seed in (0..repeats(6, 20)).step_by(stride()) {
         let once = run_seed(seed, &short(), Wanted::default(), &[]);
         let again = run_seed(seed, &short(), Wanted::default(), &[]);
         assert_eq!(passes(&once), passes(&again), "seed {seed}");
@@ -39,16 +40,17 @@ fn a_seed_is_the_same_run_twice_in_one_process() {
 
 #[test]
 fn different_seeds_are_different_runs() {
+    let seeds = (0..20).step_by(stride());
     let mut digests: Vec<u128> =
-        (0..20).map(|seed| run_seed(seed, &short(), Wanted::default(), &[]).digest).collect();
+        seeds.clone().map(|seed| run_seed(seed, &short(), Wanted::default(), &[]).digest).collect();
     digests.sort_unstable();
     digests.dedup();
-    assert_eq!(digests.len(), 20);
+    assert_eq!(digests.len(), seeds.count());
 }
 
 #[test]
 fn observing_a_run_does_not_change_it() {
-    for seed in 0..repeats(4, 10) {
+    for seed in (0..repeats(4, 10)).step_by(stride()) {
         let alone = run_seed(seed, &short(), Wanted::default(), &[]);
         let mut seen = 0u64;
         let notes: diskeyval_sim::internal::run::Tell<'_> = Box::new(|_| seen += 1);
@@ -129,12 +131,16 @@ fn recorded_seeds_give_the_same_runs() {
             after.push_str(&format!("{line}\n"));
             continue;
         };
+        known += 1;
+        if known % stride() != 0 {
+            after.push_str(&format!("{line}\n"));
+            continue;
+        }
         let ran = run_seed(seed, &wishes, Wanted::default(), &[]);
         let now = format!("{:032x}", passes(&ran));
         if now != digest {
             changed.push(format!("  {line} is now {now}"));
         }
-        known += 1;
         after.push_str(&format!("{} {now}\n", line.trim_end_matches(digest).trim_end()));
     }
     assert!(known >= 20, "the list has {known} seeds only");

@@ -10,6 +10,13 @@ mod recordings;
 #[path = "../product/repeats.rs"]
 mod repeats;
 mod round_trips;
+#[path = "../product/sample.rs"]
+mod sample;
 mod schedules;
 mod strategies;
 mod wipes;
+
+/// Returns how many cases of a long search each case that runs stands for.
+fn stride() -> usize {
+    if sample::is_sample() { 10 } else { 1 }
+}

@@ -228,7 +228,7 @@ fn a_request_that_waits_at_a_kill_is_drawn_as_waiting() {
 #[test]
 fn the_replays_of_drawn_runs_match() {
     let mut turns = 0;
-    for seed in 0..12 {
+    for seed in (0..12).step_by(crate::stride()) {
         let (ran, recorded) = record(&plan_of(seed, &Wishes::default()));
         assert_eq!(ran.violation, None, "seed {seed}");
         for run in recorded {
@@ -244,5 +244,5 @@ fn the_replays_of_drawn_runs_match() {
             turns += replay.turns();
         }
     }
-    assert!(turns > 10_000, "{turns}");
+    assert!(turns > 10_000 / crate::stride() as u64, "{turns}");
 }

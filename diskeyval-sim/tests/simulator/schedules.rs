@@ -107,14 +107,14 @@ fn every_stored_schedule_passes() {
         .collect();
     names.sort();
     assert!(names.len() >= 4, "{names:?}");
-    for name in names {
+    for (nth, name) in names.into_iter().enumerate() {
         assert!(name.ends_with(".schedule"), "{name} is no schedule");
         let text = fs::read_to_string(folder().join(&name)).expect(&name);
         let why = text.lines().nth(1).is_some_and(|line| line.starts_with("# "));
         assert!(why, "{name}: below its first line stands what it has found, or what it exercises");
         // A schedule that needs many requests at once cannot be smaller.
         assert!(read(&name).deeds.len() <= 410, "{name}: make it small by `cargo sim shrink`");
-        if !repeats(LONG, &[]).contains(&name.as_str()) {
+        if nth % crate::stride() == 0 && !repeats(LONG, &[]).contains(&name.as_str()) {
             replay(&name);
         }
     }

@@ -18,7 +18,8 @@ use proptest::test_runner::{TestCaseResult, TestRunner};
 /// steps is not limited.
 fn config() -> ProptestConfig {
     let usual = ProptestConfig::default();
-    let cases = if std::env::var_os("PROPTEST_CASES").is_some() { usual.cases } else { 12 };
+    let few = if crate::sample::is_sample() { 2 } else { 12 };
+    let cases = if std::env::var_os("PROPTEST_CASES").is_some() { usual.cases } else { few };
     ProptestConfig { cases, max_shrink_iters: 5000, failure_persistence: None, ..usual }
 }
 

@@ -123,7 +123,7 @@ fn one_of_three_may_lose_its_disk_at_any_step() {
     let plan = canonical(3);
     let steps = steps(&plan);
     assert!(steps.len() > 300, "{} steps", steps.len());
-    for at in steps.iter().step_by(every(repeats(25, 5))) {
+    for at in steps.iter().step_by(every(repeats(25, 5) * crate::stride())) {
         for victim in 0..3 {
             lose(&plan, *at, &[victim]);
         }
@@ -134,7 +134,7 @@ fn one_of_three_may_lose_its_disk_at_any_step() {
 fn two_of_five_may_lose_their_disks_at_any_step() {
     let plan = canonical(5);
     let steps = steps(&plan);
-    for at in steps.iter().step_by(every(repeats(200, 40))) {
+    for at in steps.iter().step_by(every(repeats(200, 40) * crate::stride())) {
         for one in 0..5 {
             for other in one + 1..5 {
                 lose(&plan, *at, &[one, other]);

@@ -1,6 +1,8 @@
 //! Rules 1 and 2 for every fleet of up to six replicas, without a network. Stale views and
 //! elections remain for the simulator.
 
+#![cfg(feature = "long-tests")]
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -1,5 +1,7 @@
 //! Ranges that take more than one page, and watches that read them.
 
+#![cfg(feature = "long-tests")]
+
 use core::assert_matches;
 
 use super::*;

@@ -1,6 +1,8 @@
 //! The counters of disk errors, on which an alert rests: each real error counts, and nothing else
 //! does.
 
+#![cfg(feature = "long-tests")]
+
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;

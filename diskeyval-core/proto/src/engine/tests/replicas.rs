@@ -1,5 +1,7 @@
 //! Replicas with discovery, of which the eleventh and later ones are observers.
 
+#![cfg(feature = "long-tests")]
+
 mod comparison;
 mod directories;
 mod endings;

@@ -370,19 +370,21 @@ fn same_emptied<const LEAF: usize, const INNER: usize>(
     assert!(left.next().is_none(), "and so it stays");
 }
 
+const STEPS: usize = if cfg!(feature = "long-tests") { 800 } else { 100 };
+
 proptest! {
     #[test]
-    fn does_what_a_btreemap_does(steps in prop::collection::vec(step(), 0..800)) {
+    fn does_what_a_btreemap_does(steps in prop::collection::vec(step(), 0..STEPS)) {
         run::<8, 8>(steps);
     }
 
     #[test]
-    fn does_so_with_odd_sizes(steps in prop::collection::vec(step(), 0..800)) {
+    fn does_so_with_odd_sizes(steps in prop::collection::vec(step(), 0..STEPS)) {
         run::<11, 9>(steps);
     }
 
     #[test]
-    fn does_so_as_shipped(steps in prop::collection::vec(step(), 0..800)) {
+    fn does_so_as_shipped(steps in prop::collection::vec(step(), 0..STEPS)) {
         run::<LEAF_WIDTH, INNER_WIDTH>(steps);
     }
 }
