@@ -11,6 +11,22 @@ fn replies_are_those_of_redis() {
     compare_with_redis("scripts.txt");
 }
 
+#[test]
+fn the_table_of_commands_is_also_called_server() {
+    let mut local = spacious();
+    for (script, reply) in [
+        ("return server.call('incr', 'n')", ":1"),
+        ("return rawequal(server, redis) and server.SERVER_VERSION_NUM > 0", ":1"),
+        ("local server = 7 return server", ":7"),
+        ("server.call = nil", "-ERR"),
+        ("server = 7", "-ERR"),
+        ("return valkey", "-ERR"),
+    ] {
+        let found = ask(&mut local, &eval(script));
+        assert!(found.starts_with(reply), "{script}: {found}");
+    }
+}
+
 /// This server has no clock, so steps and memory alone have to end each of them.
 #[test]
 fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {

@@ -139,6 +139,9 @@ local redis = {
   REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
 }
 
+redis.SERVER_NAME, redis.SERVER_VERSION = 'diskeyval', redis.REDIS_VERSION
+redis.SERVER_VERSION_NUM = redis.REDIS_VERSION_NUM
+
 local function raised(reply)
   if type(reply) == 'table' and reply.err then error(reply) end
   return reply
@@ -207,6 +210,8 @@ local visible = {
   bit = frozen(native.bit),
   cjson = frozen({ encode = native.encode, decode = native.decode, null = native.null, encode_keep_buffer = function() end }),
 }
+-- Scripts for Valkey use this name.
+visible.server = visible.redis
 visible._G = frozen(visible)
 setmetatable(visible, {
   __index = function(_, name) error("Script attempted to access nonexistent global variable '" .. name .. "'", 2) end,
