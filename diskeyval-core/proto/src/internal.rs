@@ -242,7 +242,6 @@ extend!(ViewExt for View {
     fn knows_deletions_since(&self, revision: u64) -> bool { self.knows_deletions_since(revision) }
     fn has_no_deletions(&self, after: u64, until: u64) -> bool { self.has_no_deletions(after, until) }
     fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> { self.count_deletions(keys, since) }
-    fn is_of_level_three(&self) -> bool { self.is_of_level_three() }
     fn count(&self, range: &KeyRange) -> usize { self.count(range) }
     fn count_expiring(&self, range: &KeyRange) -> usize { self.count_expiring(range) }
     fn nth(&self, range: &KeyRange, place: usize) -> Option<Bytes> { self.nth(range, place) }

@@ -364,6 +364,7 @@ mutants! {
     RedisEventsMerged, "redis-events-merged", "H15", "Of the commands that share a batch, only the last for each key reports its event.";
     ClientsStayWithoutMajority, "clients-stay-without-majority", "H16", "Redis clients stay connected to a node that has no majority.";
     RedisMergesWrites, "redis-merges-writes", "H18", "Blind writes of Redis clients to one key share a batch, and so an update.";
+    RedisTrustsLocalView, "redis-trusts-local-view", "H23", "Pipelined writes without an effect are answered from a view that nothing has confirmed.";
     RedisMergesCommits, "redis-merges-commits", "H18", "Redis transactions that change one key share a batch, and so an update.";
     PatchKeepsChangedBytes, "patch-keeps-changed-bytes", "H17", "A patch of several edits has only the last one.";
     FoundsBesideSilence, "founds-beside-silence", "A1", "A replica founds a cluster although a listed address does not answer.";

@@ -33,4 +33,4 @@ pub(crate) use shared::{CacheUpdate, Shared};
 pub use shared::{Clock, Settings};
 pub(crate) use subscribers::Subscription;
 pub(crate) use table::{Command, Run, ServerCommand};
-pub(crate) use writes::{ReplyFrom, Write, WritePlan};
+pub(crate) use writes::{BlindWrite, ReplyFrom, Write, WritePlan};

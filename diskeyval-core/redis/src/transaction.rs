@@ -67,6 +67,8 @@ pub(crate) struct Transaction<'t> {
     /// Whether the transaction has used keys that earlier transactions have changed, or has to
     /// follow one.
     pub(crate) depends_on_others: bool,
+    /// Whether the view may be stale, so that a commit has to check all that was read.
+    pub(crate) is_unconfirmed: bool,
     /// Whether this request has changed a key that an earlier request of the transaction has
     /// changed.
     pub(crate) changes_again: bool,
@@ -109,6 +111,7 @@ impl<'t> Transaction<'t> {
             copied: 0,
             has_read_expiry: false,
             depends_on_others: false,
+            is_unconfirmed: false,
             listings: 0,
             lacks_revision: false,
         }
@@ -317,7 +320,10 @@ impl<'t> Transaction<'t> {
 
     /// Returns `true` if the replies have to wait for a commit.
     pub(crate) fn needs_commit(&self) -> bool {
-        self.changes > 0 || self.depends_on_others
+        let needs_commit = self.changes > 0 || self.depends_on_others;
+        let may_be_stale = !needs_commit && self.is_unconfirmed;
+        mutate!(may_be_stale, RedisTrustsLocalView => false);
+        needs_commit || may_be_stale
     }
 
     /// Refuses to go on with a request whose changes no commit would take, before they fill the

@@ -62,6 +62,7 @@ impl Deletions {
         Some(StoredDeletions { after, deletions })
     }
 
+    #[cfg(test)]
     pub(super) fn are_replicated(&self) -> bool {
         self.replicated_after.is_some()
     }

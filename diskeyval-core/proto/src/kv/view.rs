@@ -191,11 +191,6 @@ impl View {
         self.deletions.count_since(keys, since)
     }
 
-    /// Returns `true` if the state has seen an entry of level 3.
-    pub(crate) fn is_of_level_three(&self) -> bool {
-        self.deletions.are_replicated()
-    }
-
     /// Returns the number of keys in a range. The time does not depend on that number.
     pub(crate) fn count(&self, range: &KeyRange) -> usize {
         self.map.count(range.start(), range.end().map(|end| &end[..]))

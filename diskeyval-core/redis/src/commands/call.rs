@@ -13,6 +13,7 @@ pub(super) use super::effort::Interrupt;
 use super::effort::{BYTES_PER_STEP, COMMAND, ITEM, WORD};
 use super::shared::Shared;
 use super::table::{self, Command, Run};
+use super::writes::BlindWrite;
 use super::{flush, scripts, writes};
 use crate::protocol::{Failure, Outcome, Reply};
 use crate::transaction::Transaction;
@@ -76,6 +77,15 @@ impl<'t> Call<'t> {
         self.request(|call| {
             let reply = call.reply_to(words);
             call.check_reply_size(reply.size()).map(|()| reply)
+        })
+    }
+
+    /// Carries out a write that was admitted as a blind one. No majority may have confirmed the
+    /// view, so its reply waits for a commit even if nothing changes.
+    pub(crate) fn blind(&mut self, write: &BlindWrite) -> Result<Reply, Postponed> {
+        self.request(|call| {
+            call.keys.is_unconfirmed = true;
+            Ok(write.clone().apply(&mut call.keys))
         })
     }
 

@@ -25,6 +25,27 @@ pub(crate) enum WritePlan {
     AfterReading(OnKeys),
 }
 
+/// A write that needs no read, as its operations.
+#[derive(Clone, Debug)]
+pub(crate) struct BlindWrite {
+    pub(crate) reply: ReplyFrom,
+    pub(crate) ops: Vec<Op>,
+}
+
+impl BlindWrite {
+    /// Carries out the write as a part of a transaction.
+    pub(super) fn apply(self, keys: &mut Transaction<'_>) -> Reply {
+        let results: Vec<OpResult> = self.ops.into_iter().map(|op| apply(keys, op)).collect();
+        self.reply.reply(&results, |key| keys.get(key).is_some_and(|value| is_hash(&value)))
+    }
+
+    /// Returns the bytes of its keys and values.
+    pub(crate) fn size(&self) -> usize {
+        let value = |op: &Op| if let Action::Set(value, _) = op.action() { value.len() } else { 0 };
+        self.ops.iter().map(|op| op.key().len() + value(op)).sum()
+    }
+}
+
 /// How the results of operations become a reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ReplyFrom {
@@ -78,11 +99,7 @@ fn has_found(result: &OpResult) -> bool {
 pub(super) fn in_transaction(call: &mut Call<'_>, write: Write, words: &[Bytes]) -> Outcome {
     let mut ops = Vec::new();
     match write(words, call.shared, &mut ops)? {
-        WritePlan::Blind(reply) => {
-            let results: Vec<OpResult> =
-                ops.into_iter().map(|op| apply(&mut call.keys, op)).collect();
-            Ok(reply.reply(&results, |key| call.keys.get(key).is_some_and(|value| is_hash(&value))))
-        }
+        WritePlan::Blind(reply) => Ok(BlindWrite { reply, ops }.apply(&mut call.keys)),
         WritePlan::AfterReading(run) => run(call, words),
     }
 }

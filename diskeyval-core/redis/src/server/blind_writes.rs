@@ -15,12 +15,12 @@ use diskeyval_proto::{
 use hashbrown::HashSet;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::connection::Activity;
+use super::connection::{Activity, Request};
 use super::errors::{is_out_of_memory, reply_text};
 use super::separation::{Separation, chain, separate};
 use super::{Ask, InFlight, MAX_GATHERING, Server};
 use crate::ClientId;
-use crate::commands::{ReplyFrom, Write, WritePlan, is_hash};
+use crate::commands::{BlindWrite, ReplyFrom, Write, WritePlan, is_hash};
 use crate::protocol::{Failure, Reply};
 use crate::transaction::{MAX_LINKS, OPERATION};
 
@@ -55,7 +55,7 @@ struct Part {
 #[derive(Debug)]
 pub(super) struct WriteBatch {
     parts: Vec<Part>,
-    /// How many parts have ended, and the results of their operations.
+    /// How many parts have ended and wait for their replies, and the results of their operations.
     ended: usize,
     results: Vec<OpResult>,
     /// The operations of the other parts.
@@ -66,6 +66,8 @@ pub(super) struct WriteBatch {
     links: Vec<usize>,
     /// How often the writes were refused for the quota.
     refusals: u8,
+    /// The other parts can only be chained on a view.
+    needs_view: bool,
 }
 
 impl Part {
@@ -87,6 +89,7 @@ impl WriteBatch {
             max_links,
             links: Vec::new(),
             refusals: 0,
+            needs_view: false,
         }
     }
 
@@ -154,7 +157,7 @@ impl Server {
             writes.ops.len() + ops.len() > MAX_OPERATIONS || writes.bytes + bytes > max_bytes;
         if is_full || activity != Activity::Idle && ops.iter().any(|op| writes.replaces_counter(op))
         {
-            self.send_writes();
+            self.end_gathering();
             if activity != Activity::Idle {
                 return Gathered::Later;
             }
@@ -182,14 +185,17 @@ impl Server {
             || is_lock_key(key)
     }
 
+    /// Sends what is gathered. No client is in its turn here, so writes can go back to one.
     pub(super) fn send_due_writes(&mut self) {
-        if self.writes.due_at().is_some_and(|due| self.writes.in_flight == 0 || due <= self.now) {
-            self.send_writes();
-        }
         self.send_backlog();
+        if self.writes.due_at().is_some_and(|due| self.writes.in_flight == 0 || due <= self.now) {
+            self.end_gathering();
+            self.send_backlog();
+        }
     }
 
-    fn send_writes(&mut self) {
+    /// Moves the gathered writes into the backlog.
+    fn end_gathering(&mut self) {
         let writes = &mut self.writes;
         if writes.since.take().is_none() {
             return;
@@ -216,7 +222,6 @@ impl Server {
                 }
             }
         }
-        self.send_backlog();
         if self.reservations.is_read_due(self.now) {
             self.ask_empty_view();
         }
@@ -239,21 +244,20 @@ impl Server {
 
     /// Sends the parts that have not ended, or as many of them as one chain takes.
     fn send_batch(&mut self, mut writes: WriteBatch) {
-        let links;
-        (links, writes.links) = match writes.max_links {
-            None => (vec![writes.batch.clone()], vec![writes.open_parts().len()]),
+        let links = match writes.max_links {
+            None => Some(vec![(writes.batch.clone(), writes.open_parts().len())]),
             Some(max_links) => {
                 let room = self.shared.settings.max_batches().saturating_sub(self.writes.in_flight);
                 let ops = writes.batch.operations();
-                chain(
-                    writes.open_parts().iter().map(|part| part.operations),
-                    ops,
-                    max_links.min(room),
-                )
-                .into_iter()
-                .unzip()
+                let requests = writes.open_parts().iter().map(|part| part.operations);
+                chain(requests, ops, max_links.min(room))
             }
         };
+        let Some(counted) = links else {
+            return self.end_writes(WriteBatch { needs_view: true, ..writes });
+        };
+        let links: Vec<Batch>;
+        (links, writes.links) = counted.into_iter().unzip();
         self.writes.in_flight += links.len();
         self.ask_chain(links, InFlight::Writes(writes));
     }
@@ -275,7 +279,11 @@ impl Server {
                 Ok(result) if position == 0 => writes.results.extend(result.results),
                 Ok(result) => match &result.results[..] {
                     [OpResult::Matched, own @ ..] => writes.results.extend(own),
-                    _ => break,
+                    _ => {
+                        // A counter that refuses its sum proves nothing, however often it is sent.
+                        writes.needs_view = writes.results.iter().any(is_refused_sum);
+                        break;
+                    }
                 },
                 Err(error) if is_out_of_memory(&error) => {
                     over_quota = Some(error);
@@ -304,7 +312,7 @@ impl Server {
                 writes,
                 &"TRYAGAIN an earlier write of the pipeline has failed".into(),
             ),
-            None => self.send_batch(writes),
+            None => self.end_writes(writes),
             // The leader refuses a batch as a whole. So that a `DEL` succeeds beside any number of
             // failing `SET`s, the requests that do not grow the state are sent again.
             Some(error) if writes.open_parts().len() > 1 && writes.refusals < 2 => {
@@ -351,9 +359,11 @@ impl Server {
     /// Refuses the parts that have not ended.
     fn fail_writes(&mut self, mut writes: WriteBatch, why: &Failure) {
         writes.open_parts().iter_mut().for_each(|part| part.fail(why));
+        writes.ended = writes.parts.len();
         self.end_writes(writes);
     }
 
+    /// Replies to the parts that have ended, and lets the others go on.
     fn end_writes(&mut self, writes: WriteBatch) {
         if writes.results.contains(&OpResult::NotANumber) {
             self.ask(Ask::View(Read::Local), InFlight::Types(writes));
@@ -362,14 +372,14 @@ impl Server {
         }
     }
 
-    /// Replies to the requests of a batch. The view shows the types of counters that are no
-    /// numbers.
-    pub(super) fn reply_to_writes(&mut self, writes: WriteBatch, view: Option<View>) {
+    /// Does what [`end_writes`](Server::end_writes) says. The view shows the types of counters that
+    /// are no numbers.
+    pub(super) fn reply_to_writes(&mut self, mut writes: WriteBatch, view: Option<View>) {
         let holds_hash = |key: &Bytes| {
             view.as_ref().and_then(|view| view.find(key)).is_some_and(|found| is_hash(found.value))
         };
         let mut rest = &writes.results[..];
-        for Part { client, reply, operations } in writes.parts {
+        for Part { client, reply, operations } in writes.parts.drain(..writes.ended) {
             let (own, others) = rest.split_at(operations.min(rest.len()));
             rest = others;
             let reply = reply.reply(own, holds_hash);
@@ -380,5 +390,29 @@ impl Server {
             }
             self.finish(client, &reply);
         }
+        if !writes.parts.is_empty() {
+            self.continue_chain(WriteBatch { ended: 0, results: Vec::new(), ..writes });
+        }
     }
+
+    /// Lets the rest of one client's chain wait for its turn: after the writes of others, or for a
+    /// view.
+    fn continue_chain(&mut self, writes: WriteBatch) {
+        let id = writes.parts[0].client;
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.activity = Activity::Waiting;
+        if !writes.needs_view {
+            return self.writes.backlog.push_back((writes, self.now + self.timeout));
+        }
+        let mut ops = writes.batch.operations();
+        for Part { reply, operations, .. } in writes.parts.into_iter().rev() {
+            let ops = ops.split_off(ops.len() - operations);
+            connection.waiting.push_front(Request::Blind(BlindWrite { reply, ops }.into()));
+        }
+        self.queue_retry(id);
+    }
+}
+
+fn is_refused_sum(result: &OpResult) -> bool {
+    matches!(result, OpResult::NotANumber | OpResult::OutOfRange { .. })
 }

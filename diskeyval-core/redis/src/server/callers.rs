@@ -46,6 +46,8 @@ impl Connection {
         match request {
             Request::Command(words) => count(words),
             Request::Multi(multi) => multi.commands.iter().for_each(|words| count(&words)),
+            // It was counted as it arrived.
+            Request::Blind(_) => self.tally.refusals += u64::from(is_refused),
             Request::Refused(_) | Request::Invalid(_) => {}
         }
     }

@@ -7,11 +7,10 @@
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{BuildIdHasher, OpExt, millis};
-use diskeyval_proto::{Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, Refusal};
+use diskeyval_proto::{Batch, BatchResult, Error, MAX_OPERATIONS, Op, Refusal};
 use hashbrown::HashMap;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -26,9 +25,6 @@ use crate::commands::{Run, table};
 use crate::protocol::{Failure, Reply};
 use crate::transaction::{Group, Link, OPERATION, ReadWriteSet};
 
-/// After the cluster has refused operations of level 3, commits have none for so long.
-const LEVEL_RETRY_PAUSE: Duration = Duration::from_secs(10);
-
 /// A request gets priority when it was blocked so often.
 const BLOCKS_FOR_PRIORITY: u32 = 2;
 
@@ -41,7 +37,8 @@ pub(super) struct Commit {
     left_out: Vec<Attempt>,
     /// All keys of the chain, and whether each is changed.
     keys: Vec<(Bytes, bool)>,
-    may_be_level_three: bool,
+    /// The first link only deletes, so no other could follow it.
+    only_deletes: bool,
     ends_reservation: bool,
 }
 
@@ -69,6 +66,9 @@ enum Retry {
     Alone,
     /// Nothing is wrong with them.
     Plain,
+    /// They were left out because the chain began with a deletion. The next one begins with the
+    /// write of that key.
+    AfterDeletion,
 }
 
 #[derive(Debug)]
@@ -95,7 +95,6 @@ pub(super) struct Commits {
     /// Commits with the results of their links. They count as in flight for views that are older.
     pub(super) finished: VecDeque<(Commit, Vec<Result<BatchResult, Error>>)>,
     priority: Option<Priority>,
-    pub(super) level_three_from: Instant,
 }
 
 impl Commits {
@@ -191,8 +190,8 @@ impl Server {
         let (links, left_out) = group.into_chain(limits, 1 + room);
         (commits.last_number, commits.in_flight) = (commits.last_number + 1, commits.in_flight + 1);
         commits.later_links += links.len() - 1;
-        let (number, may_be_level_three) =
-            (commits.last_number, commits.level_three_from <= self.now);
+        let number = commits.last_number;
+        let only_deletes = !links[0].set.sets_any();
         let (mut keys, mut sent, mut batches, mut last_bytes) =
             (Vec::new(), Vec::new(), Vec::new(), 0);
         for Link { set, members } in links {
@@ -203,7 +202,7 @@ impl Server {
                 .map(|(key, ttl)| (key.clone(), unix_ms.saturating_add(millis(ttl))));
             sent.push(SentLink { attempts: members, expiry_dates: dates.collect() });
             last_bytes = set.max_batch_bytes(limits);
-            batches.push(set.into_operations(limits, may_be_level_three.then_some(revision)));
+            batches.push(set.into_operations(limits, revision));
         }
         if sent.len() > 1 {
             // The keys of one link are sorted already.
@@ -222,8 +221,7 @@ impl Server {
             ends_reservation = end.is_some();
             ops.extend(end);
         }
-        let commit =
-            Commit { number, links: sent, left_out, keys, may_be_level_three, ends_reservation };
+        let commit = Commit { number, links: sent, left_out, keys, only_deletes, ends_reservation };
         self.ask_chain(batches.into_iter().map(Batch::from).collect(), InFlight::Commit(commit));
     }
 
@@ -260,10 +258,7 @@ impl Server {
                     Fate::Applied
                 }
                 Ok(_) => Fate::Retried(if has_error { Retry::Plain } else { Retry::Conflict }),
-                Err(Error::Refused(Refusal::NotYet { .. })) if commit.may_be_level_three => {
-                    self.commits.level_three_from = self.now + LEVEL_RETRY_PAUSE;
-                    Fate::Retried(Retry::Plain)
-                }
+
                 Err(Error::Refused(Refusal::Overloaded { .. })) if position > 0 => {
                     Fate::Retried(Retry::Plain)
                 }
@@ -274,9 +269,10 @@ impl Server {
             has_error |= result.is_err();
             link.attempts.into_iter().for_each(|attempt| add_fate(&mut fates, attempt, fate));
         }
+        let retry = if commit.only_deletes { Retry::AfterDeletion } else { Retry::Plain };
         left_out
             .into_iter()
-            .for_each(|attempt| add_fate(&mut fates, attempt, Fate::Retried(Retry::Plain)));
+            .for_each(|attempt| add_fate(&mut fates, attempt, Fate::Retried(retry)));
         // Without a majority, a view fails with `TRYAGAIN`, and a commit with `UNKNOWN`.
         let needs_majority = results.iter().any(|result| matches!(result, Err(Error::Unknown(_))));
         self.meet_fates(fates, &keys, needs_majority);
@@ -326,13 +322,17 @@ impl Server {
                 Fate::Failed(error) => self.fail(attempt, &reply_text(error)),
                 Fate::Retried(Retry::Conflict) => self.on_conflict(attempt, keys),
                 Fate::Retried(retry) => {
-                    // More requests would probably be left out again, and have run in vain.
                     let applied = last_applied
                         .filter(|(client, _)| *client == id)
                         .map_or(0, |(_, count)| count);
-                    connection.max_pipelined = applied + 1;
-                    if let Retry::Alone = retry {
-                        (connection.retries.commits_alone, connection.max_pipelined) = (true, 1);
+                    match retry {
+                        // More requests would probably be left out again, and have run in vain.
+                        Retry::Plain => connection.max_pipelined = applied + 1,
+                        Retry::Alone => {
+                            connection.retries.commits_alone = true;
+                            connection.max_pipelined = 1;
+                        }
+                        Retry::AfterDeletion | Retry::Conflict => {}
                     }
                     self.put_back(attempt);
                     self.run_again(id, needs_majority);

@@ -10,7 +10,7 @@ use diskeyval_proto::{Instant, MAX_OPERATIONS};
 use super::session::Session;
 use super::subscriptions::Changes;
 use super::timings::Timings;
-use crate::commands::{Multi, SMALL_REPLY};
+use crate::commands::{BlindWrite, Multi, SMALL_REPLY};
 use crate::protocol::{Bounds, Failure, PART, Parser, ProtocolError, Reply, Unwritten, Words};
 
 /// Each client may have so many bytes of unread replies, and of requests that wait, even while the
@@ -65,6 +65,9 @@ pub(super) enum Request {
     Command(Words),
     /// The `EXEC` of these commands.
     Multi(Box<Multi>),
+    /// A blind write whose chain needs a view (`separation.rs`). Any view will do, since the commit
+    /// checks it.
+    Blind(Box<BlindWrite>),
     /// A request that was dropped as it arrived.
     Refused(Failure),
     Invalid(ProtocolError),
@@ -140,17 +143,16 @@ impl Connection {
         })
     }
 
-    /// Removes and returns the next request if it fits, and had arrived when the present view was
-    /// asked for.
+    /// Removes and returns the next request if it fits, and may use the present view: it had
+    /// arrived when that was asked for, or is blind.
     pub(super) fn take_confirmed(
         &mut self,
         max_batch: usize,
         fits: impl FnOnce(&Session, &Request) -> bool,
     ) -> Option<Request> {
         let request = self.take(max_batch)?;
-        if self.received - self.parser.len() as u64 <= self.confirmed
-            && fits(&self.session, &request)
-        {
+        let has_arrived = self.received - self.parser.len() as u64 <= self.confirmed;
+        if (has_arrived || matches!(request, Request::Blind(_))) && fits(&self.session, &request) {
             return Some(request);
         }
         self.waiting.push_front(request);
@@ -207,6 +209,7 @@ impl Connection {
         let of_request = |request: &Request| match request {
             Request::Command(words) => of_words(words),
             Request::Multi(multi) => multi.commands.size(),
+            Request::Blind(write) => write.size(),
             Request::Refused(_) | Request::Invalid(_) => 0,
         };
         // So many can wait for a client that does not read. Any others are retried soon.

@@ -99,6 +99,7 @@ impl Server {
             Some(Request::Command(words)) if !is_http(&words[0]) => self.dispatch(id, words),
             Some(request) if !is_idle => Next::Later(request),
             Some(request @ Request::Multi(_)) => Next::View(Queue::Update, request),
+            Some(request @ Request::Blind(_)) => Next::View(Queue::Retry, request),
             Some(Request::Refused(why)) => refusal(&mut connection.session, None, why),
             Some(Request::Invalid(error)) => {
                 Next::Close(Some(Reply::Error(format!("ERR Protocol error: {error}").into())))

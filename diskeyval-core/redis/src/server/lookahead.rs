@@ -4,7 +4,7 @@
 use alloc::collections::VecDeque;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{PREFETCH_BATCH, ViewExt};
+use diskeyval_proto::internal::{OpExt, PREFETCH_BATCH, ViewExt};
 
 use super::connection::{Connection, Request};
 use super::pipeline::can_share;
@@ -33,7 +33,9 @@ impl Lookahead {
         let (view, limits) = (call.keys.view, call.keys.limits);
         let mut take = || {
             connection.take_confirmed(limits.max_batch(), |session, request| {
-                can_share(session, request, may_write, limits)
+                // Other requests need a view that a majority has confirmed.
+                (matches!(request, Request::Blind(_)) || !call.keys.is_unconfirmed)
+                    && can_share(session, request, may_write, limits)
             })
         };
         // A short transaction would leave most of a full batch.
@@ -61,5 +63,9 @@ impl Lookahead {
 }
 
 fn first_argument(request: &Request) -> Option<&Bytes> {
-    if let Request::Command(words) = request { words.get(1) } else { None }
+    match request {
+        Request::Command(words) => words.get(1),
+        Request::Blind(write) => write.ops.first().map(OpExt::key),
+        Request::Multi(_) | Request::Refused(_) | Request::Invalid(_) => None,
+    }
 }

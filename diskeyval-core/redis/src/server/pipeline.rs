@@ -93,7 +93,7 @@ pub(super) fn can_share(
     may_write: bool,
     limits: Limits,
 ) -> bool {
-    let Request::Command(words) = request else { return false };
+    let Request::Command(words) = request else { return matches!(request, Request::Blind(_)) };
     let Ok(command) = table::of(words) else { return false };
     let fits = match command.run {
         Run::Read(_) => command.names_keys(),
@@ -107,6 +107,7 @@ pub(super) fn run(call: &mut Call<'_>, request: &Request) -> Result<Reply, Postp
     match request {
         Request::Command(words) => call.command(words),
         Request::Multi(multi) => call.multi(multi),
+        Request::Blind(write) => call.blind(write),
         Request::Refused(why) | Request::Invalid(why) => Ok(Reply::Error(why.clone())),
     }
 }

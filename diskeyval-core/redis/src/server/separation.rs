@@ -4,6 +4,10 @@
 //! The writes of different clients may commit in any order, so their batches are sent side by side.
 //! Those of one client must keep their order, so their batches form a chain
 //! (`transaction/chain.rs`).
+//!
+//! A link proves that it has applied by the revision of a key that it has written. Without a view,
+//! only a write without a condition is known to leave one. If a link has none, the writes run in
+//! transactions, which see what each condition does.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -134,21 +138,20 @@ impl Separation {
 /// number of operations of each.
 ///
 /// Each link but the first begins with a check, which fails unless the link before has written a
-/// key and nobody else since.
+/// key and nobody else since. Returns `None` if a link with a successor may write no key.
 pub(super) fn chain(
     requests: impl Iterator<Item = usize>,
     ops: Vec<Op>,
     max_links: usize,
-) -> Vec<(Batch, usize)> {
+) -> Option<Vec<(Batch, usize)>> {
     let (mut ops, mut keys) = (ops.into_iter(), Keys::default());
     let mut links: Vec<(Vec<Op>, usize)> = vec![(Vec::new(), 0)];
     for operations in requests {
         let mut request: Vec<Op> = ops.by_ref().take(operations).collect();
         let writes: Vec<Written> = request.iter().map(written).collect();
         if !keys.admit(&writes) {
-            let last = links.last().filter(|_| links.len() < max_links);
-            let Some(check) = last.and_then(|(ops, _)| check_after(ops)) else { break };
-            links.push((vec![check], 0));
+            let Some((last, _)) = links.last().filter(|_| links.len() < max_links) else { break };
+            links.push((vec![check_after(last)?], 0));
             keys.0.clear();
             keys.admit(&writes);
         }
@@ -157,18 +160,15 @@ pub(super) fn chain(
             *requests += 1;
         }
     }
-    links.into_iter().map(|(ops, requests)| (Batch::from(ops).independent(), requests)).collect()
+    let link = |(ops, requests)| (Batch::from(ops).independent(), requests);
+    Some(links.into_iter().map(link).collect())
 }
 
-/// Returns the check of the key that a link is most likely to leave with its revision, or `None` if
-/// the link only deletes.
+/// Returns the check of a key that a link writes without a condition, if there is one.
 fn check_after(link: &[Op]) -> Option<Op> {
-    let ranked = link.iter().filter_map(|op| match op.action() {
-        Action::Set(..) if op.condition().is_none() => Some((2, op)),
-        Action::Add { .. } => Some((1, op)),
-        Action::Set(..) | Action::Expire(_) => Some((0, op)),
-        _ => None,
-    });
-    let (_, op) = ranked.max_by_key(|(rank, _)| *rank)?;
+    let is_unconditional = |op: &&Op| {
+        op.condition().is_none() && matches!(op.action(), Action::Set(..) | Action::Add { .. })
+    };
+    let op = link.iter().rfind(is_unconditional)?;
     Some(Op::check(op.key().clone(), Expect::Revision(PREDECESSOR)))
 }

@@ -27,8 +27,8 @@ pub(super) enum Queue {
     /// Requests that read and write. Their view waits a little for the commits in flight, which it
     /// would not show.
     Update,
-    /// Requests that have had a view of a majority. Any later view will do, so this one takes no
-    /// round trip.
+    /// Requests that have had a view of a majority, or need none. Any later view will do, so this
+    /// one takes no round trip.
     Retry,
     /// Long requests, one at a time.
     Long,
@@ -154,9 +154,7 @@ impl Server {
             self.majority.confirm();
         }
         self.finish_commits(view.revision());
-        if view.is_of_level_three() {
-            self.commits.level_three_from = Instant::ZERO;
-        }
+
         self.reservations.read(&view, self.now);
         self.shared.settings.quota = view.usage().quota;
         if let Some(bytes) = view.usage().new_buffer_bytes {
@@ -207,7 +205,8 @@ impl Server {
             self.queues.push(Queue::Linearizable, id, self.now);
             return false;
         }
-        let is_stale = queue.is_for_retries() && view.revision() < connection.retries.revision;
+        let is_stale = queue.is_for_retries()
+            && (view.revision() < connection.retries.revision || view.usage().is_incomplete);
         if is_stale {
             self.queues.push(Queue::Update, id, self.now);
         } else {

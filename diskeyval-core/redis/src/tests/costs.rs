@@ -1,22 +1,14 @@
 //! What a request costs does not depend on the data of other requests.
 
-use diskeyval_proto::internal::{Action, BatchExt, OpExt};
-
 use super::*;
 
-/// Sends requests at once. Returns the bytes of their batches, which the node refuses if they have
-/// a patch and `is_old`.
-fn logged(local: &mut LocalRedis, lines: &[&str], is_old: bool) -> usize {
+/// Sends requests at once. Returns the bytes of their batches.
+fn logged(local: &mut LocalRedis, lines: &[&str]) -> usize {
     lines.iter().for_each(|line| local.server.receive(CLIENT, &request(line)));
     let mut bytes = 0;
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
             local.answer_by(number, ask, |local, batch| {
-                if is_old
-                    && batch.operations().iter().any(|op| matches!(op.action(), Action::Patch(..)))
-                {
-                    return Err(Refusal::NotYet { why: "n2 runs an older version".into() }.into());
-                }
                 bytes += batch.size();
                 Ok(local.write(batch))
             });
@@ -27,13 +19,13 @@ fn logged(local: &mut LocalRedis, lines: &[&str], is_old: bool) -> usize {
     bytes
 }
 
-fn with_large_values(is_old: bool) -> LocalRedis {
+fn with_large_values() -> LocalRedis {
     let mut local = LocalRedis::new(100, 1_000_000);
     ask(&mut local, &set("text", 500_000));
     for thousand in 0..10 {
         let pairs: String =
             (0..1000).map(|field| format!(" f{thousand}.{field} {:040}", 0)).collect();
-        logged(&mut local, &[&format!("HSET hash{pairs}")], is_old);
+        logged(&mut local, &[&format!("HSET hash{pairs}")]);
     }
     local
 }
@@ -65,21 +57,21 @@ fn check_edits(local: &mut LocalRedis) {
 
 #[test]
 fn an_edit_logs_about_what_it_changes() {
-    let mut local = with_large_values(false);
+    let mut local = with_large_values();
     for line in EDITS {
-        let bytes = logged(&mut local, &[line], false);
+        let bytes = logged(&mut local, &[line]);
         assert!(bytes < 200, "{line}: {bytes} bytes");
     }
     check_edits(&mut local);
-    let mut local = with_large_values(false);
-    assert!(logged(&mut local, &EDITS, false) < 500);
+    let mut local = with_large_values();
+    assert!(logged(&mut local, &EDITS) < 500);
     check_edits(&mut local);
 }
 
 /// A turn ends when its edits have copied 32 MiB.
 #[test]
 fn pipelined_edits_do_not_copy_their_value_each_time() {
-    let mut local = with_large_values(false);
+    let mut local = with_large_values();
     for edit in [
         "SETRANGE text #00 x",
         "APPEND text #",
@@ -88,7 +80,7 @@ fn pipelined_edits_do_not_copy_their_value_each_time() {
         let lines: Vec<String> =
             (100..600).map(|nth| edit.replace('#', &nth.to_string())).collect();
         local.updates.clear();
-        logged(&mut local, &lines.iter().map(String::as_str).collect::<Vec<_>>(), false);
+        logged(&mut local, &lines.iter().map(String::as_str).collect::<Vec<_>>());
         assert_eq!(local.updates.len(), 1, "{edit}");
     }
     expect(
@@ -99,7 +91,7 @@ fn pipelined_edits_do_not_copy_their_value_each_time() {
 
 #[test]
 fn an_edit_in_place_changes_no_earlier_reply() {
-    let mut local = with_large_values(false);
+    let mut local = with_large_values();
     let lines =
         ["SETRANGE text 0 a", "SETRANGE text 1 b", "GETRANGE text 0 2", "SETRANGE text 0 xyz"];
     assert!(ask_as(&mut local, CLIENT, &lines).contains("\r\nabv\r\n"));
@@ -134,13 +126,6 @@ fn requests_that_were_taken_ahead_keep_their_order() {
         ask_as(&mut local, CLIENT, &lines.iter().map(String::as_str).collect::<Vec<_>>()),
         expected
     );
-}
-
-#[test]
-fn a_cluster_without_level_3_gets_whole_values() {
-    let mut local = with_large_values(true);
-    assert!(logged(&mut local, &EDITS, true) > 500_000);
-    check_edits(&mut local);
 }
 
 #[test]

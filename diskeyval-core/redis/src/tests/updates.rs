@@ -1,7 +1,7 @@
 //! Each request gives one update for each key that it changes, and a busy key still costs no round
 //! trip for each.
 
-use diskeyval_proto::{Batch, BatchResult, Doubt, Error, Expiry};
+use diskeyval_proto::{Batch, BatchResult, Doubt, Error, Expiry, Read};
 use proptest::prelude::*;
 
 use super::*;
@@ -182,6 +182,102 @@ fn a_pipeline_keeps_its_order_whatever_becomes_of_one_link() {
     }
 }
 
+/// Returns how often the server has waited for its node, while it has answered one pipeline.
+fn round_trips(local: &mut LocalRedis, pipeline: &[String]) -> (usize, String) {
+    pipeline.iter().for_each(|line| local.server.receive(CLIENT, &request(line)));
+    let mut trips = 0;
+    while local.server.has_work() {
+        let asks = local.server.work();
+        let is_local = |ask: &Ask| matches!(ask, Ask::View(Read::Local));
+        trips += usize::from(!asks.iter().all(|(_, ask)| is_local(ask)));
+        asks.into_iter().for_each(|(number, ask)| local.answer(number, ask));
+    }
+    (trips, String::from_utf8_lossy(&local.read()).into_owned())
+}
+
+#[test]
+fn the_round_trips_of_a_pipeline_do_not_depend_on_its_conditions() {
+    let for_each_key = |forms: &[&str], keys: usize| -> Vec<String> {
+        let of_key = |nth| forms.iter().map(move |form| form.replace('@', &format!("k{nth}")));
+        (0..keys).flat_map(of_key).collect()
+    };
+    let pipelines: [(&[&str], usize); 12] = [
+        (&["SETNX @ 1", "EXPIRE @ 9"], 1),
+        (&["SET @ 1 XX", "EXPIRE @ 9"], 1),
+        (&["SET @ 1", "EXPIRE @ 9"], 1),
+        (&["EXPIRE @ 9", "SET @ 1 NX"], 1),
+        (&["EXPIRE @ 9", "DEL @"], 1),
+        (&["SET k0 1 XX"], 1),
+        (&["INCR @", "EXPIRE @ 9"], 2),
+        (&["DEL @", "SETNX @ 1", "EXPIRE @ 9"], 2),
+        (&["DEL @", "SET @ 1", "EXPIRE @ 9"], 2),
+        (&["SETNX @ 1", "EXPIRE @ 9", "GET @"], 2),
+        (&["HSET @ f 1", "EXPIRE @ 9"], 2),
+        (&["DEL @", "HSET @ f 1", "EXPIRE @ 9"], 3),
+    ];
+    for (forms, for_one_key) in pipelines {
+        for before in ["DEL @", "SET @ 1", "SET @ text", "HSET @ f 0"] {
+            let prepared = |keys| {
+                let mut local = spacious();
+                run(&mut local, &[for_each_key(&[before], keys)]);
+                local.updates.clear();
+                local
+            };
+            // The last needs more links than one chain has.
+            for (keys, most) in [(1, for_one_key), (8, 5), (300, 16)] {
+                let (mut together, pipeline) = (prepared(keys), for_each_key(forms, keys));
+                let (trips, replies) = round_trips(&mut together, &pipeline);
+                assert!(trips <= most, "{forms:?} after {before}, {keys} keys: {trips}");
+                if keys == 8 {
+                    let mut apart = prepared(keys);
+                    let expected: String =
+                        pipeline.iter().map(|line| ask(&mut apart, &request(line))).collect();
+                    assert_eq!(replies, expected, "{forms:?} after {before}");
+                    assert_eq!(together.updates.len(), apart.updates.len(), "{forms:?}, {before}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_counter_with_its_time_to_live_needs_no_view() {
+    let mut local = spacious();
+    let (trips, _) = round_trips(&mut local, &lines(&["INCR n", "EXPIRE n 9"]));
+    assert_eq!((trips, local.asked), (1, 1));
+}
+
+#[test]
+fn writes_without_an_effect_do_not_trust_a_stale_view() {
+    let mut local = spacious();
+    let stale = local.store.view();
+    _ = local.write(Op::set("n", "1").into());
+    local.server.receive(CLIENT, b"SET n 2 XX\r\nEXPIRE n 9\r\n");
+    let [(number, Ask::View(Read::Local))] = local.server.work()[..] else { panic!("no view") };
+    local.server.answered(number, Answer::Viewed(Ok(stale)));
+    assert_eq!(local.read(), b"+OK\r\n:1\r\n");
+}
+
+#[test]
+fn requests_that_have_ended_get_their_replies_before_the_rest() {
+    let mut local = spacious();
+    local.server.receive(CLIENT, &b"SET n 1\r\n".repeat(1000));
+    step(&mut local);
+    assert_eq!(local.server.unread(CLIENT), b"+OK\r\n".repeat(256));
+    assert_eq!(local.read(), b"+OK\r\n".repeat(1000));
+}
+
+#[test]
+fn the_rest_of_a_chain_waits_for_the_writes_of_others() {
+    let mut local = spacious();
+    let pipeline = |nth| vec![format!("SET k{nth} 1"); 1000];
+    let mut pipelines: Vec<Vec<String>> = (0..20).map(pipeline).collect();
+    pipelines.push(lines(&["SET last 1"]));
+    run(&mut local, &pipelines);
+    let place = local.updates.iter().position(|update| update.key == "last");
+    assert!(place.is_some_and(|place| place <= 20 * 256), "{place:?}");
+}
+
 const COMMANDS: [&str; 14] = [
     "SET @ #",
     "SET @ # NX",
@@ -200,13 +296,15 @@ const COMMANDS: [&str; 14] = [
 ];
 
 proptest! {
-    /// Another writer touches keys between the batches, and leaves them as they are.
+    /// Another writer touches keys between the batches, and leaves them as they are. The first
+    /// seven commands are blind, and some pipelines have no others.
     #[test]
     fn a_pipeline_does_what_its_requests_do_one_by_one(
+        kinds in prop::sample::select(vec![7, COMMANDS.len()]),
         drawn in prop::collection::vec((0..COMMANDS.len(), prop::sample::select(&["a", "b", "c"][..])), 1..40),
         disturbed in prop::collection::vec(prop::option::weighted(0.2, prop::sample::select(&["a", "b", "c"][..])), 20),
     ) {
-        let line = |(nth, (command, key)): (usize, &(usize, &str))| COMMANDS[*command].replace('@', key).replace('#', &(nth % 10).to_string());
+        let line = |(nth, (command, key)): (usize, &(usize, &str))| COMMANDS[command % kinds].replace('@', key).replace('#', &(nth % 10).to_string());
         let pipeline: Vec<String> = drawn.iter().enumerate().map(line).collect();
         let (mut apart, mut together) = (LocalRedis::new(100, 100_000), LocalRedis::new(100, 100_000));
         let expected: String = pipeline.iter().map(|line| ask(&mut apart, &request(line))).collect();

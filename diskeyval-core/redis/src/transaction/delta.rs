@@ -8,7 +8,7 @@ use core::ops::Range;
 use bytes::{Bytes, BytesMut};
 use diskeyval_proto::internal::{Kept, Patch};
 
-/// A shorter value is logged as a whole. That costs little, and needs no level 3.
+/// A shorter value is logged as a whole. That costs little.
 const MIN_PATCHED: usize = 1024;
 
 /// So many runs are quicker to join than to keep apart.

@@ -67,7 +67,7 @@ impl Entry {
         self.access.change.is_some()
     }
 
-    /// Returns the bytes of the operation with the whole value. Not every cluster takes a patch.
+    /// Returns the bytes of the operation with the whole value, which no patch exceeds.
     pub(super) fn bytes(&self, key: &[u8]) -> usize {
         let value =
             if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
@@ -85,16 +85,13 @@ impl Entry {
         self
     }
 
-    /// Returns the operation that checks and changes the key. `level_three` has the revision of the
-    /// view.
-    fn into_operation(mut self, key: Bytes, level_three: Option<u64>) -> Op {
+    /// Returns the operation that checks and changes the key. `view` is the revision of the view.
+    fn into_operation(mut self, key: Bytes, view: u64) -> Op {
         if self.has_change() && self.access.read.is_some() && is(Mutant::RedisChecksNothing) {
             self.access.read = None;
         }
         let condition = match self.access.expect() {
-            Some(Expect::Absent) if self.stays_absent => {
-                Some(level_three.map_or(Condition::Is(Expect::Absent), Condition::AbsentSince))
-            }
+            Some(Expect::Absent) if self.stays_absent => Some(Condition::AbsentSince(view)),
             Some(_) if self.compares_value => {
                 self.uncommitted.map(|value| Condition::Is(Expect::value(value)))
             }
@@ -108,15 +105,10 @@ impl Entry {
                 Some(delta) if expiry != Expiry::Keep && delta.keeps_all() => {
                     Action::Expire(expiry)
                 }
-                delta => {
-                    match delta
-                        .filter(|_| level_three.is_some())
-                        .and_then(|delta| delta.patch(&value))
-                    {
-                        Some(patch) => Action::Patch(patch, expiry),
-                        None => Action::Set(value, expiry),
-                    }
-                }
+                delta => match delta.and_then(|delta| delta.patch(&value)) {
+                    Some(patch) => Action::Patch(patch, expiry),
+                    None => Action::Set(value, expiry),
+                },
             },
         };
         condition.into_iter().fold(Op::new(key, action), OpExt::with_condition)
@@ -223,6 +215,11 @@ impl ReadWriteSet {
         self.entries.get(key).is_some_and(Entry::has_change)
     }
 
+    /// Returns `true` if the commit leaves a key with its revision.
+    pub(crate) fn sets_any(&self) -> bool {
+        self.entries.values().any(|entry| matches!(entry.access.change, Some(Change::Set(..))))
+    }
+
     /// Returns the most bytes that the operations take.
     pub(crate) fn max_batch_bytes(&self, limits: Limits) -> usize {
         self.bytes + self.size().note(limits).1
@@ -236,12 +233,11 @@ impl ReadWriteSet {
         })
     }
 
-    /// Returns the operations of the commit. With `level_three`, the revision of the view, they may
-    /// be of that level.
+    /// Returns the operations of the commit. `view` is the revision of the view.
     ///
     /// The note of the events comes first. If a single request leaves no room for it, subscribers
     /// get one event for each key.
-    pub(crate) fn into_operations(self, limits: Limits, level_three: Option<u64>) -> Vec<Op> {
+    pub(crate) fn into_operations(self, limits: Limits, view: u64) -> Vec<Op> {
         let keys: Vec<&Bytes> = self.entries.keys().collect();
         let place = |key| keys.binary_search(&key).ok();
         let note =
@@ -252,9 +248,7 @@ impl ReadWriteSet {
         if ops.len() + keys.len() > MAX_OPERATIONS || bytes > limits.max_batch() {
             ops.clear();
         }
-        ops.extend(
-            self.entries.into_iter().map(|(key, entry)| entry.into_operation(key, level_three)),
-        );
+        ops.extend(self.entries.into_iter().map(|(key, entry)| entry.into_operation(key, view)));
         ops
     }
 }

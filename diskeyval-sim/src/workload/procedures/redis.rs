@@ -15,7 +15,7 @@ use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
 pub(super) const ALL: &[&str] =
-    &["transaction", "script", "watch", "slow script", "expiry", "edit", "hot key"];
+    &["transaction", "script", "watch", "slow script", "expiry", "edit", "hot key", "claim"];
 
 /// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a
 /// number would come again.
@@ -44,7 +44,6 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
         place,
         choices: Choices::from_seed(seed.wrapping_add(program)),
         book: book.clone(),
-        is_of_level_three: false,
     };
     process.spawn(port.clone().serve());
     process.spawn(client(30).count());
@@ -75,8 +74,11 @@ struct Client {
     place: Place,
     choices: Choices<'static>,
     book: Shared,
-    /// The node has applied an entry of level 3.
-    is_of_level_three: bool,
+}
+
+/// Returns `None` for an error.
+fn accept(reply: &Reply) -> Option<&Reply> {
+    (!reply.is_error()).then_some(reply)
 }
 
 impl Client {
@@ -84,6 +86,7 @@ impl Client {
         loop {
             self.move_by_scripts().await;
             self.count_by_transaction().await;
+            self.claim().await;
             self.handle.sleep(span(&mut self.choices, 500)).await;
         }
     }
@@ -106,13 +109,22 @@ impl Client {
         self.book.borrow_mut().blame(rule, format!("at {}, {what}", self.place));
     }
 
-    /// Returns `None` for an error. If the cluster takes no batches yet, that refusal completes the
-    /// round.
-    fn accept<'a>(&self, program: &'static str, reply: &'a Reply) -> Option<&'a Reply> {
-        if matches!(reply, Reply::Error(why) if why.contains("takes no batches")) {
-            self.book.borrow_mut().complete(program);
+    /// Sends two pipelines with conditions: one for the key that any node has claimed last, and one
+    /// that claims a new key.
+    async fn claim(&self) -> Option<()> {
+        let (client, last) = (self.port.connect(), self.book.borrow().highest("claim"));
+        let id = self.unique();
+        for (key, condition) in [(last, "XX"), (id, "NX")].into_iter().skip(usize::from(last == 0))
+        {
+            let set = format!("SET claim/{key} c{} {condition}", self.unique());
+            let [set, expires] = client.ask([&set, &format!("EXPIRE claim/{key} 36000")]).await?;
+            if *accept(&set)? == Reply::Null || *accept(&expires)? != Reply::Number(1) {
+                let what = format!("`SET … {condition}` and `EXPIRE` get {set:?} and {expires:?}");
+                self.blame("H23", &what);
+            }
         }
-        (!reply.is_error()).then_some(reply)
+        self.book.borrow_mut().counted("claim", id);
+        Some(())
     }
 
     /// Counts by a transaction that reads first, and reads both keys that such transactions change.
@@ -131,7 +143,7 @@ impl Client {
         let [.., done] = client
             .ask(["MULTI", &format!("SET a {value}"), &format!("SET b {value}"), "EXEC"])
             .await?;
-        if let Reply::Array(_) = self.accept("transaction", &done)? {
+        if let Reply::Array(_) = accept(&done)? {
             self.book.borrow_mut().counted("transaction", next);
         }
         Some(())
@@ -143,7 +155,7 @@ impl Client {
             mover.send(&[&format!("EVAL \"{MOVE}\" 2 left right {}", self.unique())]);
         }
         for mover in &movers {
-            match mover.next().await.as_ref().and_then(|reply| self.accept("script", reply)) {
+            match mover.next().await.as_ref().and_then(accept) {
                 Some(Reply::Number(moves)) => {
                     self.book.borrow_mut().counted("script", moves.unsigned_abs())
                 }
@@ -160,9 +172,7 @@ impl Client {
     async fn watch_absent_key(&mut self) -> Option<()> {
         let (client, id) = (self.port.connect(), self.unique());
         let (watched, written) = (format!("absent/{id}"), format!("watcher/{}", self.place));
-        // Below level 3, a commit cannot see what happens during `EXEC`.
-        let status = self.handle.status().await.ok()?;
-        self.is_of_level_three |= status.level == 3 && status.last_applied == status.last_index;
+
         let [Reply::Text(_)] = client.ask([&format!("WATCH {watched}")]).await? else {
             return None;
         };
@@ -174,7 +184,7 @@ impl Client {
             self.handle.set(watched.clone(), format!("w{id}")).await.ok()?;
             self.handle.delete(watched.clone()).await.ok()?;
             let [.., done] = client.ask(["MULTI", &format!("GET {written}"), "EXEC"]).await?;
-            if let Reply::Array(_) = self.accept("watch", &done)? {
+            if let Reply::Array(_) = accept(&done)? {
                 self.blame("H12", "`EXEC` succeeds after a watched key has come and gone");
             }
         } else {
@@ -183,12 +193,9 @@ impl Client {
             self.handle.sleep(span(&mut self.choices, 20)).await;
             let changed = come_and_go().await;
             let [_, _, done] = [client.next().await?, client.next().await?, client.next().await?];
-            if let Reply::Array(_) = self.accept("watch", &done)? {
+            if let Reply::Array(_) = accept(&done)? {
                 let committed = self.handle.get_with(written, Read::Linearizable).await.ok()??;
-                if self.is_of_level_three
-                    && committed.value == value
-                    && changed.ok()?.revision < committed.revision
-                {
+                if committed.value == value && changed.ok()?.revision < committed.revision {
                     self.blame(
                         "H12",
                         "a transaction commits after a watched key has come and gone",
@@ -211,16 +218,16 @@ impl Client {
             return None;
         };
         let [set] = editor.ask([&format!("SET {key} {value}")]).await?;
-        self.accept("edit", &set)?;
+        accept(&set)?;
         let edits = [format!("APPEND {key} >"), format!("SETRANGE {key} 0 <")];
         let [.., done] = editor.ask(["MULTI", &edits[0], &edits[1], "EXEC"]).await?;
         let [found] = editor.ask([&format!("GET {key}")]).await?;
         let [deleted] = editor.ask([&format!("DEL {key}")]).await?;
-        self.accept("edit", &done)?;
-        if *self.accept("edit", &found)? != Reply::Text(format!("<{}>", &value[1..])) {
+        accept(&done)?;
+        if *accept(&found)? != Reply::Text(format!("<{}>", &value[1..])) {
             self.blame("H17", "a value lacks one of the edits of its transaction");
         }
-        self.accept("edit", &deleted)?;
+        accept(&deleted)?;
         let mut events = Vec::new();
         while events.last().is_none_or(|event| event != "del") {
             let Reply::Array(message) = subscriber.next().await? else { return None };
@@ -244,8 +251,7 @@ impl Client {
         let replies = client.ask(["MULTI", &set, script, "EXEC"]).await;
         self.port.slow_scripts(0);
         let [.., done] = replies?;
-        if matches!(self.accept("slow script", &done)?, Reply::Array(replies) if replies.iter().any(Reply::is_error))
-        {
+        if matches!(accept(&done)?, Reply::Array(replies) if replies.iter().any(Reply::is_error)) {
             self.blame("H13", &format!("a slow machine tears a transaction: {done:?}"));
         }
         self.book.borrow_mut().complete("slow script");
@@ -260,7 +266,7 @@ impl Client {
         let expire = format!("PEXPIREAT {key} {}", (self.port.date() + TTL).as_millis());
         let (set, ttl) = (format!("SET {key} d{}", self.unique()), format!("TTL {key}"));
         let [set, expires] = client.ask([&set, &expire]).await?;
-        self.accept("expiry", &expires).and(self.accept("expiry", &set))?;
+        accept(&expires).and(accept(&set))?;
         let began = self.handle.now();
         // The date follows the node's clock, which may have jumped before `PEXPIREAT`.
         let [Reply::Number(before @ 300..)] = client.ask([&ttl]).await? else { return None };
@@ -310,24 +316,31 @@ impl Client {
         }
     }
 
-    /// Lets several clients set two keys at once, some by a pipeline, and compares their replies
-    /// with the updates of the watcher.
+    /// Lets several clients set a few keys at once, some by a pipeline or with conditions, and
+    /// compares their replies with the updates of the watcher.
     async fn write_under_watch(&mut self, reported: &RefCell<Reported>) -> Option<()> {
         let (command, mut clients) = (*self.choices.pick(&["SET", "GETSET"]), Vec::new());
         for _ in 0..2 {
             let count = *self.choices.pick(&[1, 1, 2, 5]);
             let values: Vec<String> = (0..count).map(|_| format!("h{}", self.unique())).collect();
-            let request =
-                |value| format!("{command} {HOT}{} {value}", self.choices.pick(&["a", "a", "b"]));
+            // The key `c` comes and goes, so that each condition both holds and fails.
+            let endings: &[&str] = match command == "SET" && self.choices.chance(1, 2) {
+                true => &["a @", "a @ NX", "b @ XX", "c @ NX PX 100", "c @ XX PX 100"],
+                false => &["a @", "a @", "b @"],
+            };
+            let request = |value: &String| {
+                format!("{command} {HOT}{}", self.choices.pick(endings).replace('@', value))
+            };
             let (client, requests): (_, Vec<String>) =
                 (self.port.connect(), values.iter().map(request).collect());
             client.send(&requests.iter().map(String::as_str).collect::<Vec<_>>());
-            clients.push((client, values));
+            clients.push((client, values, requests));
         }
         let mut replies = Vec::new();
-        for (place, (client, values)) in clients.iter().enumerate() {
-            for value in values {
-                replies.push((place, value, client.next().await?));
+        for (place, (client, values, requests)) in clients.iter().enumerate() {
+            for (value, request) in values.iter().zip(requests) {
+                let has_condition = request.split(' ').count() > 3;
+                replies.push((place, value, has_condition, client.next().await?));
             }
         }
         let end = self
@@ -345,13 +358,16 @@ impl Client {
         let Reported { updates, revision, has_gap } = &*reported.borrow();
         (*revision >= Some(end)).then_some(())?;
         let mut last = [0; 2];
-        for (place, value, reply) in replies.into_iter().filter(|_| !has_gap) {
+        for (place, value, has_condition, reply) in replies.into_iter().filter(|_| !has_gap) {
             let sets_it =
                 |update: &&Update| update.value.as_ref().is_some_and(|found| found == value);
             match (&reply, &updates.iter().filter(sets_it).collect::<Vec<_>>()[..]) {
                 (Reply::Error(why), [] | [_]) if why.starts_with("UNKNOWN") => {}
                 (Reply::Error(_), []) => {}
-                (Reply::Text(_) | Reply::Null, [update]) => {
+                (Reply::Null, []) if has_condition => {}
+                (Reply::Text(_) | Reply::Null, [update])
+                    if !has_condition || reply != Reply::Null =>
+                {
                     let text = |value: &[u8]| Reply::Text(String::from_utf8_lossy(value).into());
                     let previous =
                         update.previous.as_ref().map_or(Reply::Null, |found| text(&found.value));

@@ -676,7 +676,7 @@ mod tests {
             let results = carried_out(&mut machine, seq, batch).0.results;
             assert_eq!(results, [OpResult::OutOfRange { value: 2 }, OpResult::Skipped]);
         }
-        assert!(machine.level() == Level::Four && machine.view().is_of_level_three());
+        assert!(machine.level() == Level::Four && machine.deletions.are_replicated());
     }
 
     #[test]
