@@ -331,7 +331,7 @@ impl Writer<'_, '_, '_> {
             }
             3 => self.service(22..=22),
             4 => self.service(24..=24),
-            5 => self.service(23..=31),
+            5 => self.service(23..=32),
             _ => {
                 self.out.extend([9, 12, 1, 5]);
                 self.fields([Self::cluster, Self::index])
@@ -486,6 +486,11 @@ impl Writer<'_, '_, '_> {
                 self.list(Self::observer)
             }
             31 => self.any_kind(3).map(drop),
+            32 => match self.any_kind(3)? {
+                0 => self.fields([Self::number, Self::text]),
+                1 => self.fields([Self::number, Self::node, Self::text]),
+                _ => self.number().and_then(|()| self.option(Self::node)),
+            },
             // The others have no fields.
             _ => Ok(()),
         }

@@ -38,7 +38,7 @@ use disk::Disk;
 use own::{Admission, EngineSettings, Own, Phase};
 use parts::parts;
 use peers::announced::Announced;
-use peers::{distances, far_updates, peer_facts, rosters, slow_leaders};
+use peers::{distances, far_updates, peer_facts, rosters, slow_leaders, surveys};
 use state::State;
 use state::applying::Applying;
 use state::reported::Reported;
@@ -141,6 +141,8 @@ pub struct Engine {
     peer_facts: peer_facts::PeerFacts,
     /// The observers and secrets that the members report.
     rosters: rosters::Rosters,
+    /// The questions of Redis servers whose replies pass through this node.
+    surveys: surveys::Surveys,
     /// Measures round trips, to replace a slow leader.
     slow_leaders: slow_leaders::SlowLeaders,
     /// How far away the other members are.
@@ -237,7 +239,8 @@ impl Engine {
             .flatten()
             .min();
         }
-        let of_operators = earlier(self.admin.deadline(), self.inits.deadline());
+        let of_operators =
+            earlier(earlier(self.admin.deadline(), self.inits.deadline()), self.surveys.deadline());
         let request =
             earlier(earlier(self.requests.deadline(), of_operators), self.state.deadline());
         if let Phase::Opening(opener) = &self.phase {
@@ -510,6 +513,7 @@ impl Engine {
 
     /// Runs the steps of a node that still reads its directory. Requests only wait or expire.
     fn finish_while_opening(&mut self) {
+        self.advance_surveys();
         self.state.answer_watches(self.now, &mut self.requests);
         self.answer_inits();
         self.expire();
@@ -525,6 +529,7 @@ impl Engine {
         let may_observe = !self.recovery.is_under_way();
         self.observer.start_observing_if_needed(parts!(self), may_observe);
         self.observer.follow_member(parts!(self));
+        self.advance_surveys();
         self.recovery.expire(self.now, &mut self.requests);
         self.take_disk_ops();
     }
@@ -579,6 +584,7 @@ impl Engine {
         if self.requests.has_granted_reads() {
             self.answer_reads();
         }
+        self.advance_surveys();
         self.state.answer_watches(self.now, &mut self.requests);
         self.answer_admin_requests();
         self.answer_inits();

@@ -258,6 +258,12 @@ pub enum Request {
     /// journal.
     #[doc(hidden)]
     Journal(Option<JournalScope>),
+    /// Asks the Redis servers of the other nodes a question.
+    #[doc(hidden)]
+    Survey(Bytes),
+    /// Replies to the question with this number in a page of the journal.
+    #[doc(hidden)]
+    ReplyToSurvey(u64, Bytes),
     /// Stops the node for good. Like [`Request::Stop`], but the node first has itself removed from
     /// the members, within 10 s. A node with discovery also hands its role over at
     /// [`Request::Stop`], if another replica can take it.
@@ -459,6 +465,9 @@ pub enum Answer {
     /// A page of the journal, for the Redis port.
     #[doc(hidden)]
     Journal(Result<Box<JournalPage>, Error>),
+    /// The replies of the other Redis servers. Without any, also the confirmation of a reply.
+    #[doc(hidden)]
+    Surveyed(Result<Vec<Bytes>, Error>),
     /// Confirmation of [`Request::Discovered`].
     Discovered,
     /// Several keys of one state.

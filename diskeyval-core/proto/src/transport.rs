@@ -32,6 +32,7 @@ mod provisional_peers;
 mod renewal;
 mod sent_status;
 mod service;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -75,6 +76,7 @@ pub(crate) use previous::Release;
 use provisional_peers::KnownMembers;
 pub use service::SERVICE_MESSAGES;
 pub(crate) use service::{Complaint, Service, Urgency, WriteRejection};
+pub(crate) use survey::SurveyMessage;
 pub(crate) use views::PeerView;
 use views::Trouble;
 use wire::VERSIONS;

@@ -14,6 +14,7 @@ mod hashes;
 mod introspection;
 mod keys;
 mod publish;
+mod pubsub;
 #[cfg_attr(not(feature = "scripts"), path = "commands/no_scripts.rs")]
 mod scripts;
 mod shared;
@@ -29,8 +30,9 @@ pub(crate) use flush::Flush;
 pub(crate) use hash_encoding::{encode_hash, is_hash};
 pub(crate) use introspection::sentinel_info;
 pub(crate) use publish::{MESSAGES, Message};
+pub(crate) use pubsub::{Survey, Topic};
 pub(crate) use shared::{CacheUpdate, Shared};
 pub use shared::{Clock, Settings};
-pub(crate) use subscribers::Subscription;
+pub(crate) use subscribers::{Subscribers, Subscription};
 pub(crate) use table::{Command, Run, ServerCommand};
 pub(crate) use writes::{BlindWrite, ReplyFrom, Write, WritePlan};

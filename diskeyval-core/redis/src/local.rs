@@ -24,7 +24,7 @@ pub struct LocalRedis {
     session: u64,
     writes: u64,
     /// The request that waits for the journal.
-    journal: Option<RequestId>,
+    pub(crate) journal: Option<RequestId>,
     /// How many requests the node has got.
     pub(crate) asked: usize,
     /// The updates of all batches so far.
@@ -135,6 +135,9 @@ impl LocalRedis {
             }
             Ask::Run(job) => self.server.answered(number, Answer::Ran(Some(job.run().into()))),
             Ask::Members => self.server.answered(number, Answer::Members(Ok(BTreeMap::new()))),
+            Ask::Survey(_) | Ask::ReplyToSurvey(..) => {
+                self.server.answered(number, Answer::Surveyed(Ok(Vec::new())));
+            }
             Ask::Journal(scope) => {
                 let ended =
                     self.journal.take().into_iter().chain(scope.is_none().then_some(number));

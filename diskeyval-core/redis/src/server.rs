@@ -29,6 +29,7 @@ mod sentinel;
 mod separation;
 mod session;
 mod subscriptions;
+mod surveys;
 mod timings;
 mod views;
 
@@ -38,7 +39,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use diskeyval_proto::internal::{BuildIdHasher, Callers, JournalPage, JournalScope, millis};
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, NodeId, Position, Read, View, Watched};
 use hashbrown::HashMap;
@@ -58,6 +59,7 @@ use sentinel::Sentinel;
 pub use session::Endpoints;
 use session::Session;
 use subscriptions::Deliveries;
+use surveys::{OpenSurvey, Surveys};
 use views::{Queue, Queues};
 
 /// A client waits at most so long for the batch or view in flight. Then the next one is sent beside
@@ -89,6 +91,10 @@ pub enum Ask {
     Journal(Option<JournalScope>),
     /// Finds out to which members the node is connected.
     Members,
+    /// Asks the Redis servers of the other nodes a question.
+    Survey(Bytes),
+    /// Replies to the question with this number in a page of the journal.
+    ReplyToSurvey(u64, Bytes),
     /// Runs a long request on another thread.
     Run(Box<Job>),
 }
@@ -108,6 +114,9 @@ pub enum Answer {
     Journal(Result<Box<JournalPage>, Error>),
     /// The answer to [`Ask::Members`]: each other member, and whether there is a connection to it.
     Members(Result<BTreeMap<NodeId, bool>, Error>),
+    /// The answer to [`Ask::Survey`]: the reply of each node that has subscribers. Without replies,
+    /// also that to [`Ask::ReplyToSurvey`].
+    Surveyed(Result<Vec<Bytes>, Error>),
     /// The answer to [`Ask::Run`]. `None`: no thread could run the request.
     Ran(Option<Box<JobResult>>),
 }
@@ -138,6 +147,8 @@ enum InFlight {
     /// A view that only shows that there is a majority.
     Probe,
     Members,
+    Survey(OpenSurvey),
+    ReplyToSurvey,
 }
 
 /// The state of all Redis clients of one node.
@@ -171,6 +182,7 @@ pub struct Server {
     commits: Commits,
     reservations: Reservations,
     deliveries: Deliveries,
+    surveys: Surveys,
     majority: Majority,
     sentinel: Sentinel,
     /// What closed connections have done.
@@ -202,6 +214,7 @@ impl Server {
             relistings: VecDeque::new(),
             commits: Commits::default(),
             deliveries: Deliveries::default(),
+            surveys: Surveys::default(),
             majority: Majority::default(),
             sentinel: Sentinel::default(),
             former_callers: Callers::default(),
@@ -383,6 +396,7 @@ impl Server {
         self.start_relisting();
         self.ask_views();
         self.ask_journal();
+        self.ask_surveys();
         core::mem::take(&mut self.asks)
     }
 
@@ -438,6 +452,10 @@ impl Server {
             (Some(InFlight::Members), Answer::Members(members)) => {
                 members.into_iter().for_each(|members| self.sentinel.compare(members))
             }
+            (Some(InFlight::Survey(open)), Answer::Surveyed(replies)) => {
+                self.on_survey(open, replies)
+            }
+            (Some(InFlight::ReplyToSurvey), Answer::Surveyed(_)) => {}
             (in_flight, answer) => {
                 log!(error, ?in_flight, ?answer, "an answer does not fit its request");
             }

@@ -16,6 +16,7 @@ mod scripts;
 mod spaces;
 mod stalled_clients;
 mod subscribers;
+mod surveys;
 mod timings;
 mod updates;
 mod watch;

@@ -33,6 +33,8 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("OutOfMemory.member", "whose quota has refused a write, for people"),
     ("Promote.node", "whom to promote"),
     ("Remove.node", "whom to remove"),
+    ("Reply.node", "whose Redis server has replied, so that it counts once"),
+    ("Done.too_old", "which node could not be asked, for people"),
     ("Seatless", "the same: who has no seat"),
     ("Stranger", "the same: who is no member"),
     ("Told", "the same: who was told to stand for election"),

@@ -53,6 +53,12 @@ impl Handle {
         Ok(monitor::prometheus(&self.status().await?, &self.metrics()))
     }
 
+    /// Asks the Redis servers of the other nodes, or replies to one.
+    pub(crate) fn survey(&self, request: Request) -> Pending<Vec<bytes::Bytes>> {
+        let replies = |answer| if let Answer::Surveyed(all) = answer { Some(all) } else { None };
+        self.unmeasured().ask(request, replies)
+    }
+
     /// Waits for the next page of the journal, or ends the journal.
     pub(crate) fn journal(&self, scope: Option<JournalScope>) -> Pending<Box<JournalPage>> {
         let page = |answer| if let Answer::Journal(page) = answer { Some(page) } else { None };

@@ -421,6 +421,8 @@ impl Questions {
             | Request::ChangeMembers { .. }
             | Request::Recover
             | Request::Journal(_)
+            | Request::Survey(_)
+            | Request::ReplyToSurvey(..)
             | Request::Discovered { .. }
             | Request::OwnAddress(_) => return Err(request),
         };

@@ -121,6 +121,11 @@ impl Uplink {
         if let Connection::Open(open) = &self.connection { Some(&open.node) } else { None }
     }
 
+    /// Returns the release of the node.
+    pub(crate) fn release(&self) -> Option<Release> {
+        if let Connection::Open(open) = &self.connection { Some(open.release) } else { None }
+    }
+
     pub(crate) fn conn(&self) -> Option<ConnId> {
         if let Connection::Open(open) = &self.connection { Some(open.conn) } else { None }
     }

@@ -353,6 +353,7 @@ impl Clients {
             | ClientMessage::LedBy { .. }
             | ClientMessage::PreviousRejected(_)
             | ClientMessage::Describe(_)
+            | ClientMessage::Survey(_)
             | ClientMessage::Answer { .. } => {
                 server.transport.close_client(conn, CloseReason::OutOfPlace)
             }

@@ -32,6 +32,7 @@ use crate::fleet::replicas::Replica;
 use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
+use crate::transport::{ClientMessage, SurveyMessage};
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat, Status,
     Term, Timer, is_successor,
@@ -427,6 +428,20 @@ impl Observer {
         if let Some(uplink) = self.active.as_mut().map(|observing| &mut observing.feed.uplink) {
             uplink.flush();
             node.effects.append(&mut uplink.effects);
+        }
+    }
+
+    /// Returns the next message of a survey that the member has sent, with its connection.
+    #[inline]
+    pub(super) fn next_survey_message(&mut self) -> Option<(ConnId, SurveyMessage)> {
+        self.active.as_mut()?.feed.surveys.pop_front()
+    }
+
+    pub(super) fn send_survey_message(&mut self, conn: ConnId, message: SurveyMessage) {
+        if let Some(observing) = &mut self.active
+            && observing.feed.uplink.conn() == Some(conn)
+        {
+            observing.feed.uplink.send(ClientMessage::Survey(message));
         }
     }
 

@@ -6,3 +6,4 @@ pub(super) mod far_updates;
 pub(super) mod peer_facts;
 pub(super) mod rosters;
 pub(super) mod slow_leaders;
+pub(super) mod surveys;

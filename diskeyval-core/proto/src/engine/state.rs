@@ -11,6 +11,8 @@ use alloc::boxed::Box;
 use core::num::NonZeroU32;
 use core::time::Duration;
 
+use bytes::Bytes;
+
 use crate::config::Limits;
 use crate::io::{Answer, Watched};
 use crate::kv::{Applied, Journal, JournalScope, Machine, View};
@@ -155,6 +157,17 @@ impl State {
         if page.is_some() || deadline <= now {
             *reader = None;
             requests.answer(ticket, Answer::Journal(Ok(Box::new(page.unwrap_or_default()))));
+        }
+    }
+
+    pub(super) fn has_journal(&self) -> bool {
+        self.journal.is_some()
+    }
+
+    /// Passes the question of a survey to the Redis server.
+    pub(super) fn ask_reader_of_journal(&mut self, number: u64, question: Bytes) {
+        if let Some(open) = &mut self.journal {
+            open.journal.ask(number, question);
         }
     }
 

@@ -21,6 +21,7 @@
 //! | `reset` | starting again with an empty log |
 //! | `snapshots` | writing and installing snapshots |
 //! | `standing` | the status |
+//! | `surveys` | questions between the Redis servers of nodes |
 
 mod asking;
 mod client_admission;
@@ -41,3 +42,4 @@ pub(super) mod recovery;
 mod reset;
 mod snapshots;
 pub(super) mod standing;
+mod surveys;

@@ -168,6 +168,7 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
             write!(f, "complaint t{}: {} ms, {:?}", one.term, one.round_trip_ms, one.urgency)
         }
         Service::Progress => f.write_str("a successor makes progress"),
+        Service::Survey(message) => write!(f, "survey: {message:?}"),
         Service::Unused => f.write_str("unused"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),

@@ -62,6 +62,8 @@ impl Request {
             | Request::Discovered { .. }
             | Request::OwnAddress(_) => Needs::Nothing,
             Request::RenewLinks
+            | Request::Survey(_)
+            | Request::ReplyToSurvey(..)
             | Request::Get { read: Read::Local, .. }
             | Request::LookUp(_, _, Read::Local)
             | Request::ViewWith { read: Read::Local }
@@ -120,6 +122,8 @@ impl Request {
             | Request::Backup { .. }
             | Request::Watch { .. }
             | Request::Journal(_)
+            | Request::Survey(_)
+            | Request::ReplyToSurvey(..)
             | Request::LookUp(..)
             | Request::Status
             | Request::RenewLinks
@@ -148,6 +152,7 @@ impl Request {
             Request::Watch { .. } => Answer::Watched(Err(why)),
             Request::LookUp(..) => Answer::LookedUp(Err(why)),
             Request::Journal(_) => Answer::Journal(Err(why)),
+            Request::Survey(_) | Request::ReplyToSurvey(..) => Answer::Surveyed(Err(why)),
             // Only a client refuses a status, if no node tells it one.
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
             Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),

@@ -87,6 +87,8 @@ pub struct JournalPage {
     pub messages_lost_up_to: u64,
     /// The revision up to which steps of other keys may be missing; 0 if none are.
     pub others_lost_up_to: u64,
+    /// The questions of other nodes about the subscribers here, each with its number.
+    pub questions: Vec<(u64, Bytes)>,
 }
 
 /// The steps that the reader has not taken yet.
@@ -118,6 +120,11 @@ impl JournalPage {
 impl Journal {
     pub(crate) fn new(scope: JournalScope, last_index: Index, max_bytes: usize) -> Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, last_index }
+    }
+
+    /// Adds a question of another node to the next page.
+    pub(crate) fn ask(&mut self, number: u64, question: Bytes) {
+        self.page.questions.push((number, question));
     }
 
     /// Marks the skipped steps as lost, if the state has jumped to this index by a snapshot or a

@@ -58,6 +58,7 @@ impl Hash {
             Answer::Viewed(Ok(view)) | Answer::Watched(Ok(Watched::Gap { view })) => {
                 self.number(view.revision()).number(view.len() as u64)
             }
+            Answer::Surveyed(Ok(replies)) => self.number(replies.len() as u64),
             Answer::Journal(Ok(page)) => self.number(page.steps.len() as u64),
             Answer::Backup(Ok(backup)) => self.number(backup.revision()),
             Answer::Watched(Ok(Watched::Updates { updates, position })) => {

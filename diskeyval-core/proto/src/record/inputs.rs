@@ -91,6 +91,8 @@ pub(super) enum RecordedRequest<'i> {
     Init,
     InitFrom(Vec<Bytes>),
     LookUpRanges(Vec<Bytes>, Vec<RangeQuery>, Read),
+    Survey(Bytes),
+    ReplyToSurvey(u64, Bytes),
 }
 
 fn chunks_of(backup: &Backup) -> Vec<Bytes> {
@@ -208,6 +210,10 @@ impl<'i> RecordedRequest<'i> {
             Request::Recover => RecordedRequest::Recover,
             Request::RenewLinks => RecordedRequest::RenewLinks,
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
+            Request::Survey(question) => RecordedRequest::Survey(question.clone()),
+            Request::ReplyToSurvey(number, reply) => {
+                RecordedRequest::ReplyToSurvey(*number, reply.clone())
+            }
             Request::Stop => RecordedRequest::Stop,
             Request::LookUp(keys, ranges, read) if ranges.is_empty() => {
                 RecordedRequest::LookUp(keys.clone(), *read)
@@ -269,6 +275,8 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::Recover => Request::Recover,
             RecordedRequest::RenewLinks => Request::RenewLinks,
             RecordedRequest::Journal(scope) => Request::Journal(scope),
+            RecordedRequest::Survey(question) => Request::Survey(question),
+            RecordedRequest::ReplyToSurvey(number, reply) => Request::ReplyToSurvey(number, reply),
             RecordedRequest::Stop => Request::Stop,
             RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, Vec::new(), read),
             RecordedRequest::LookUpRanges(keys, ranges, read) => {

@@ -27,6 +27,7 @@ pub(crate) enum ClientTag {
     LedBy,
     PreviousRejected,
     Describe,
+    Survey,
 }
 
 impl ClientTag {

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::SurveyMessage;
 use super::coded::CodedRefusal;
 use super::{previous, sent_status};
 use crate::bounded::bounded;
@@ -84,6 +85,8 @@ pub(crate) enum ClientMessage {
     PreviousRejected(previous::Rejected),
     /// From an observer: what people shall see of it, after the welcome and after each change.
     Describe(Box<Description>),
+    /// Between an observer and its member, in both directions. Version 9.
+    Survey(SurveyMessage),
 }
 
 impl ClientMessage {
@@ -100,7 +103,11 @@ impl ClientMessage {
                 ClientReply::Reads { keys, ranges, .. } => keys.bytes.len() + ranges.bytes.len(),
                 ClientReply::Gap(_) | ClientReply::Unused4 | ClientReply::Unused6 => 0,
             },
-            ClientMessage::ReadBack { value, .. } => value.len(),
+            ClientMessage::ReadBack { value, .. }
+            | ClientMessage::Survey(
+                SurveyMessage::Ask { question: value, .. }
+                | SurveyMessage::Reply { reply: value, .. },
+            ) => value.len(),
             ClientMessage::Written { result: Ok(result), .. } => size_of_val(&result.results[..]),
             _ => 0,
         }

@@ -32,7 +32,7 @@ const OTHER_KINDS: &[(usize, &str)] = &[
 ];
 
 /// The number of kinds.
-const COUNT: usize = 48;
+const COUNT: usize = 49;
 
 impl Frame {
     /// The names of all kinds, by their numbers.

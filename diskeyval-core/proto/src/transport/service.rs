@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::SurveyMessage;
 use crate::bounded::bounded;
 use crate::fleet::init::Intent;
 use crate::fleet::replicas::{Introduction, Placement};
@@ -190,6 +191,9 @@ with_table! {
         /// the answer to a probe.
         #[row(31, since 7, Other, kind 46 "init")]
         Init(Intent),
+        /// A question between Redis servers, or a reply to it.
+        #[row(32, since 8, Other, kind 48 "survey")]
+        Survey(SurveyMessage),
     }
 }
 

@@ -4,7 +4,12 @@
 use alloc::borrow::Cow;
 use alloc::format;
 
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
 use bytes::Bytes;
+
+use super::pubsub::Survey;
 
 use super::hash_encoding;
 use super::table::Command;
@@ -22,6 +27,8 @@ const NO_KEY: &str =
 pub(crate) struct Caller {
     pub(crate) id: ClientId,
     pub(crate) keyspace: Keyspace,
+    /// What the other nodes have replied, for the present request.
+    pub(crate) surveys: Vec<Arc<Survey>>,
 }
 
 fn not_allowed(command: &str) -> Failure {

@@ -46,6 +46,8 @@ pub(crate) enum Postponed {
     ChangesAgain,
     /// It takes too long to run between the requests of other clients.
     NeedsThread,
+    /// It needs to know the subscribers of the other nodes.
+    NeedsSurvey,
 }
 
 impl<'t> Call<'t> {
@@ -138,6 +140,7 @@ impl<'t> Call<'t> {
         let outcome = carry_out(self);
         let is_shared = follows_changes || self.keys.depends_on_others;
         let outcome = match self.interrupt.take().or(self.shared.effort.interrupt) {
+            Some(Interrupt::NeedsSurvey) => Err(Postponed::NeedsSurvey),
             Some(interrupt) => interrupt.refusal().map(Err).ok_or(Postponed::NeedsThread),
             None if self.keys.changes_again => Err(Postponed::ChangesAgain),
             None => match self.keys.check_size(is_shared).and(outcome) {

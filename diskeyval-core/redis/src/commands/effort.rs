@@ -8,6 +8,7 @@ use core::time::Duration;
 
 use diskeyval_proto::Instant;
 
+use super::pubsub::Topic;
 use super::shared::Clock;
 use crate::protocol::{Failure, glob};
 
@@ -29,11 +30,16 @@ const MAX_TIME: Duration = Duration::from_secs(10);
 /// The steps between two readings of the clock.
 const CHECK_EVERY: usize = 50_000;
 
+/// The error of an interrupted command. No client gets it.
+const INTERRUPTED: &str = "ERR the request was interrupted";
+
 /// Why a whole request has ended without an effect.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Interrupt {
     /// It takes too long to run between the requests of other clients.
     NeedsThread,
+    /// It needs to know the subscribers of the other nodes.
+    NeedsSurvey,
     /// The time of its scripts is over, perhaps because the machine is slow or was paused.
     #[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "there are no scripts"))]
     OutOfTime,
@@ -45,7 +51,7 @@ impl Interrupt {
     /// Returns the reply to the request. `None`: it runs again.
     pub(super) fn refusal(self) -> Option<Failure> {
         match self {
-            Interrupt::NeedsThread => None,
+            Interrupt::NeedsThread | Interrupt::NeedsSurvey => None,
             Interrupt::OutOfTime => Some(
                 "TRYAGAIN the request has no effect: its scripts took more than a second on this \
                  machine"
@@ -71,6 +77,8 @@ pub(crate) struct Effort {
     deadline: Option<Instant>,
     /// It stays until the next request, even if a script catches the error.
     pub(super) interrupt: Option<Interrupt>,
+    /// The survey that the request lacks.
+    pub(crate) lacked_survey: Option<Topic>,
 }
 
 impl Effort {
@@ -81,6 +89,7 @@ impl Effort {
     /// Begins the next request.
     pub(crate) fn begin(&mut self) {
         (self.steps, self.checked, self.deadline, self.interrupt) = (0, 0, None, None);
+        self.lacked_survey = None;
     }
 
     pub(crate) fn steps(&self) -> usize {
@@ -89,6 +98,14 @@ impl Effort {
 
     pub(crate) fn is_interrupted(&self) -> bool {
         self.interrupt.is_some()
+    }
+
+    /// Interrupts a request that lacks a survey. Returns the error with which its command ends.
+    pub(super) fn wait_for_survey(&mut self, topic: Topic) -> Failure {
+        if !self.is_interrupted() {
+            (self.interrupt, self.lacked_survey) = (Some(Interrupt::NeedsSurvey), Some(topic));
+        }
+        INTERRUPTED.into()
     }
 
     /// Counts work that cannot be interrupted.
@@ -128,7 +145,7 @@ impl Effort {
             false => (is_late || self.steps > TURN).then_some(Interrupt::NeedsThread),
         });
         if self.is_interrupted() {
-            return Err("ERR the request was interrupted".into());
+            return Err(INTERRUPTED.into());
         }
         // On the other thread only the time counts, and the steps could overflow.
         self.steps = if self.has_thread { 0 } else { self.steps };

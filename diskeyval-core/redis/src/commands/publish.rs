@@ -11,11 +11,10 @@ use bytes::Bytes;
 use diskeyval_proto::Op;
 use diskeyval_proto::internal::Step;
 
-use super::admission::Caller;
-use super::effort::{ITEM, WORD};
+use super::effort::ITEM;
 use super::shared::Shared;
 use super::writes::{ReplyFrom, WritePlan};
-use crate::protocol::{Failure, Outcome, Reply, glob, unknown_subcommand};
+use crate::protocol::{Failure, Reply};
 use crate::transaction::{Event, locate};
 
 /// The prefix of the keys of messages. A number follows that orders those of a batch. The value is
@@ -77,36 +76,4 @@ pub(super) fn publish(
     shared.published += 1;
     ops.push(Op::set(format!("{MESSAGES}{:016x}", shared.published), value).expires(MESSAGE_TTL));
     Ok(WritePlan::Blind(ReplyFrom::Count(count)))
-}
-
-pub(super) fn pubsub(shared: &mut Shared, caller: &mut Caller, words: &[Bytes]) -> Outcome {
-    let (channels, keyspace) = (&shared.subscribers.channels, &caller.keyspace);
-    match (&words[1].to_ascii_uppercase()[..], &words[2..]) {
-        (b"CHANNELS", pattern @ ([] | [_])) => {
-            let pattern = pattern.first().map_or(&b"*"[..], |pattern| pattern);
-            glob::check(pattern)?;
-            shared.effort.foresee(channels.len().saturating_mul(ITEM))?;
-            let mut found = Vec::new();
-            for channel in channels.keys() {
-                shared.effort.charge(ITEM)?;
-                if keyspace.may_read(channel) && shared.effort.matches(pattern, channel)? {
-                    found.push(Reply::Bulk(channel.clone()));
-                }
-            }
-            Ok(Reply::Array(found))
-        }
-        (b"NUMSUB", named) => {
-            shared.effort.charge(named.len() * WORD)?;
-            let clients = |channel| channels.get(channel).filter(|_| keyspace.may_read(channel));
-            let count = |channel| Reply::count(clients(channel).map_or(0, |clients| clients.len()));
-            Ok(Reply::Array(
-                named
-                    .iter()
-                    .flat_map(|channel| [Reply::Bulk(channel.clone()), count(channel)])
-                    .collect(),
-            ))
-        }
-        (b"NUMPAT", []) => Ok(Reply::count(shared.subscribers.pattern_count)),
-        _ => Err(unknown_subcommand(words, "PUBSUB")),
-    }
 }

@@ -1,6 +1,6 @@
 //! The subscribers of a node, by their channels and patterns.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
@@ -64,8 +64,8 @@ pub(crate) struct Subscribers {
     /// The patterns by their literal prefix, and then by a later literal. A message is compared
     /// only with those that can match.
     patterns: ByText<ByText<BTreeMap<Bytes, Clients>>>,
-    /// The number of different patterns.
-    pub(super) pattern_count: usize,
+    /// The same patterns, in ascending order.
+    pub(crate) pattern_names: BTreeSet<Bytes>,
     /// The number of subscriptions that a keyspace event can match.
     of_events: usize,
 }
@@ -93,9 +93,12 @@ impl Subscribers {
         }
         within_text(&mut self.patterns, glob::prefix(name), |alike| {
             within_text(alike, glob::later_literal(name), |patterns| {
-                self.pattern_count -= patterns.len();
                 within(patterns, name.clone(), change);
-                self.pattern_count += patterns.len();
+                if patterns.contains_key(name) {
+                    self.pattern_names.insert(name.clone());
+                } else {
+                    self.pattern_names.remove(name);
+                }
             });
         });
     }

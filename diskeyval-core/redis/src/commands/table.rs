@@ -9,7 +9,7 @@ use super::admission::Caller;
 use super::call::Call;
 use super::shared::Shared;
 use super::writes::Write;
-use super::{expiry, hashes, introspection, keys, publish, scripts, strings};
+use super::{expiry, hashes, introspection, keys, publish, pubsub, scripts, strings};
 use crate::protocol::{Failure, Outcome, Reply, unknown_command, wrong_number};
 
 /// Carries out a command in a transaction.
@@ -163,7 +163,7 @@ pub(crate) static COMMANDS: &[Command] = &[
     command("psubscribe", -2, NONE, Run::Server(ServerCommand::Subscribe)),
     command("pttl", 2, ONE, Run::Read(expiry::ttl)),
     command("publish", 3, NONE, Run::Write(publish::publish)),
-    command("pubsub", -2, NONE, Run::Local(publish::pubsub)),
+    command("pubsub", -2, NONE, Run::Local(pubsub::pubsub)),
     command("punsubscribe", -1, NONE, Run::Server(ServerCommand::Unsubscribe)),
     command("quit", -1, NONE, Run::Server(ServerCommand::Quit)),
     command("randomkey", 1, NONE, Run::Read(keys::randomkey)),

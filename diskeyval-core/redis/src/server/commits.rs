@@ -416,6 +416,7 @@ impl Server {
     pub(super) fn end_retries(&mut self, id: ClientId) {
         self.end_priority(id);
         if let Some(connection) = self.connections.get_mut(&id) {
+            connection.session.caller.surveys.clear();
             connection.retries =
                 Retries { revision: connection.retries.revision, ..Retries::default() };
         }

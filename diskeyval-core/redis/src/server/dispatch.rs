@@ -15,7 +15,7 @@ use super::views::Queue;
 use super::{BUFFERS_FULL, Server};
 use crate::ClientId;
 use crate::commands::{
-    Command, Run, ServerCommand, Shared, effort, queued_size, sentinel_info, table,
+    Command, Run, ServerCommand, Shared, Topic, effort, queued_size, sentinel_info, table,
 };
 use crate::protocol::{Failure, Outcome, PART, Reply, Words};
 
@@ -31,6 +31,8 @@ enum Next {
     Later(Request),
     /// The request waits for a view.
     View(Queue, Request),
+    /// The request waits for the replies of the other nodes.
+    Survey(Topic, Request),
     /// The connection ends, perhaps after a last reply.
     Close(Option<Reply>),
 }
@@ -121,6 +123,11 @@ impl Server {
                 connection.activity = Activity::Waiting;
                 self.queues.push(queue, id, self.now);
             }
+            Next::Survey(topic, request) => {
+                connection.waiting.push_front(request);
+                connection.activity = Activity::Waiting;
+                self.begin_survey(id, topic);
+            }
             Next::Close(reply) => {
                 reply.iter().for_each(|reply| connection.reply(reply));
                 connection.is_closing = true;
@@ -176,6 +183,9 @@ impl Server {
                 return Next::Reply(Reply::Array(vec![Reply::bulk("pong"), Reply::Bulk(text)]));
             }
             Run::Local(run) => match run(&mut self.shared, &mut session.caller, &words) {
+                Err(_) if let Some(topic) = self.shared.effort.lacked_survey.take() => {
+                    return Next::Survey(topic, Request::Command(words));
+                }
                 Err(_) if self.shared.effort.is_interrupted() => Queue::Long,
                 outcome => return Next::Reply(outcome.unwrap_or_else(Reply::Error)),
             },

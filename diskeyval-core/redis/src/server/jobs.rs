@@ -12,7 +12,7 @@ use super::pipeline::{self, Attempt};
 use super::views::Queue;
 use super::{Ask, InFlight, Server};
 use crate::ClientId;
-use crate::commands::{CacheUpdate, Call, Caller, Shared};
+use crate::commands::{CacheUpdate, Call, Caller, Postponed, Shared, Topic};
 use crate::protocol::Reply;
 use crate::transaction::{Group, ReadWriteSet, Transaction, Uncommitted};
 
@@ -31,6 +31,8 @@ pub struct Job {
 pub struct JobResult {
     attempt: Attempt,
     set: Option<ReadWriteSet>,
+    /// The survey with which the request has to run again.
+    lacked_survey: Option<Topic>,
     cache_updates: Vec<CacheUpdate>,
     has_lacked_room: bool,
     /// The revision of the view, and the time of day that the scripts have seen.
@@ -49,8 +51,10 @@ impl Job {
             caller,
             room,
         );
-        let reply = pipeline::run(&mut call, &request)
-            .expect("the request has its own transaction and thread");
+        let reply = match pipeline::run(&mut call, &request) {
+            Err(Postponed::NeedsSurvey) => Reply::Null,
+            reply => reply.expect("the request has its own transaction and thread"),
+        };
         let attempt = Attempt {
             client: call.caller.id,
             requests: vec![(request, reply)],
@@ -64,6 +68,7 @@ impl Job {
         JobResult {
             attempt,
             set,
+            lacked_survey: shared.effort.lacked_survey,
             cache_updates,
             has_lacked_room,
             revision: view.revision(),
@@ -123,8 +128,15 @@ impl Server {
 
     pub(super) fn on_job(&mut self, id: ClientId, result: Option<Box<JobResult>>) {
         self.queues.set_job_runs(false);
-        let Some(JobResult { attempt, set, cache_updates, has_lacked_room, revision, unix_ms }) =
-            result.map(|result| *result)
+        let Some(JobResult {
+            attempt,
+            set,
+            lacked_survey,
+            cache_updates,
+            has_lacked_room,
+            revision,
+            unix_ms,
+        }) = result.map(|result| *result)
         else {
             self.end_retries(id);
             return self.finish(
@@ -137,6 +149,10 @@ impl Server {
             return;
         }
         cache_updates.into_iter().for_each(|update| self.shared.update_cache(id, update));
+        if let Some(topic) = lacked_survey {
+            self.put_back(attempt);
+            return self.begin_survey(id, topic);
+        }
         match set {
             Some(set) => self.submit(Group(vec![(attempt, set)]), revision, unix_ms),
             None => self.reply_to_attempt(attempt),

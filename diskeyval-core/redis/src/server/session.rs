@@ -108,7 +108,7 @@ struct Watches {
 impl Session {
     pub(super) fn new(id: ClientId, endpoints: Endpoints, shared: &Shared) -> Session {
         Session {
-            caller: Caller { id, keyspace: Keyspace::default() },
+            caller: Caller { id, keyspace: Keyspace::default(), surveys: Vec::new() },
             endpoints,
             since: shared.unix_ms,
             last: ("NULL", shared.unix_ms),

@@ -379,6 +379,7 @@ impl Server {
                 |page| *page,
             );
             self.disconnect_after_loss(&page);
+            self.reply_to_surveys(&page.questions);
             self.deliveries.steps.extend(page.steps);
         }
         if !self.deliveries.has_backlog() {

@@ -268,6 +268,10 @@ impl Server {
                 _ if follows_own => {}
                 (None, Some(Postponed::NeedsOwnTransaction)) => return false,
                 (None, Some(Postponed::NeedsThread)) => self.wait_for_thread(id, view.revision()),
+                (None, Some(Postponed::NeedsSurvey)) => {
+                    let topic = self.shared.effort.lacked_survey.take();
+                    topic.into_iter().for_each(|topic| self.begin_survey(id, topic));
+                }
                 (None, None) => self.reply_to_attempt(attempt),
             }
             if postponed != Some(Postponed::ChangesAgain) {

@@ -135,13 +135,14 @@ fn a_request_that_takes_too_long_has_no_effect() {
 #[test]
 fn a_pipeline_of_slow_requests_lets_others_have_their_turn() {
     let slow = slow_pattern();
-    for line in [format!("HSCAN hash 0 MATCH {slow}"), format!("PUBSUB CHANNELS {slow}")] {
+    // Each `PUBSUB` waits for the other nodes.
+    for (command, in_first_turn) in [("HSCAN hash 0 MATCH", 2), ("PUBSUB CHANNELS", 0)] {
         let (mut local, name) = (filled(), "c".repeat(400));
         ask_as(&mut local, OTHER, &[&format!("HSET hash {name} v"), &format!("SUBSCRIBE {name}")]);
-        local.server.receive(CLIENT, &request(&line).repeat(3));
+        local.server.receive(CLIENT, &request(&format!("{command} {slow}")).repeat(3));
         step(&mut local);
         let count = |replies: &[u8]| String::from_utf8_lossy(replies).matches("*0").count();
-        assert_eq!(count(local.server.unread(CLIENT)), 2);
+        assert_eq!(count(local.server.unread(CLIENT)), in_first_turn);
         assert_eq!(count(&local.read()), 3);
     }
 }

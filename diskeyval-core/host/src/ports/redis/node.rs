@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{BatchExt, ChainLink};
-use diskeyval_proto::{Batch, Error, KeyRange, MemberRole, Read, Status};
+use diskeyval_proto::{Batch, Error, KeyRange, MemberRole, Read, Request, Status};
 use diskeyval_redis::{Answer, Ask, RequestId};
 
 use crate::api::handle::Handle;
@@ -33,6 +33,10 @@ pub(super) fn send(node: &Handle, request: RequestId, ask: Ask) -> Pending {
         ),
         Ask::Run(job) => Box::pin(async { Answer::Ran(Some(Box::new(job.run()))) }),
         Ask::Members => answer(node.status(), |status| Answer::Members(status.map(links))),
+        Ask::Survey(question) => answer(node.survey(Request::Survey(question)), Answer::Surveyed),
+        Ask::ReplyToSurvey(number, reply) => {
+            answer(node.survey(Request::ReplyToSurvey(number, reply)), Answer::Surveyed)
+        }
         Ask::Journal(scope) => answer(node.journal(scope), Answer::Journal),
     }
 }

@@ -31,6 +31,7 @@ mod feed_start;
 mod mode;
 mod questions;
 
+use alloc::collections::VecDeque;
 use core::time::Duration;
 
 use super::backlog::Backlog;
@@ -41,7 +42,7 @@ use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
 use crate::transport::client_wire::CLIENT_VERSIONS;
-use crate::transport::{ClientMessage, ClientReply};
+use crate::transport::{ClientMessage, ClientReply, SurveyMessage};
 use crate::types::{
     CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, NodeId, Status, Term,
     Timer,
@@ -65,6 +66,8 @@ pub(super) struct Subscription {
     highest_version: u16,
     /// What has arrived, and is not stored or handled yet.
     backlog: Backlog,
+    /// The messages of surveys that have arrived. They wait for no entries.
+    pub(super) surveys: VecDeque<(ConnId, SurveyMessage)>,
     /// Where in the log the feed begins (`subscription/feed_start.rs`).
     feed_start: FeedStart,
     /// Set when the log has caught up with the present member. The receipt shows when those entries
@@ -117,6 +120,7 @@ impl Subscription {
             mode,
             highest_version,
             backlog: Backlog::default(),
+            surveys: VecDeque::new(),
             feed_start: FeedStart::default(),
             caught_up: None,
             leader: None,

@@ -9,6 +9,7 @@ mod footprint;
 mod init;
 mod machines;
 mod names;
+mod surveys;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -99,6 +99,8 @@ impl Engine {
             Request::Journal(scope) => {
                 self.state.read_journal(asker, scope, deadline, &mut self.requests)
             }
+            Request::Survey(question) => self.survey(asker, question),
+            Request::ReplyToSurvey(number, reply) => self.reply_to_survey(asker, number, reply),
             Request::Status => {
                 let mut status = Box::new(self.status());
                 if let Asker::Program(_) = asker {

@@ -3,9 +3,10 @@
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
+use crate::engine::peers::surveys::Neighbour;
 use crate::io::{Effect, Event};
 use crate::raft::Received;
-use crate::transport::Delivery;
+use crate::transport::{ClientMessage, Delivery};
 use crate::types::{Fault, Incarnation, NodeId};
 
 impl Engine {
@@ -64,6 +65,11 @@ impl Engine {
                 }
             }
             Delivery::Service(from, service, payload) => self.serve(&from, service, payload),
+            Delivery::Client(conn, ClientMessage::Survey(message))
+                if self.transport.clients.is_observer(conn) =>
+            {
+                self.on_survey_message(Neighbour::Observer(conn), message);
+            }
             Delivery::Client(conn, message) => {
                 let (clients, mut server) = self.clients();
                 if let Some((asker, request, budget)) = clients.receive(conn, message, &mut server)

@@ -125,6 +125,7 @@ impl Engine {
             lock_queues: Default::default(),
             revision_ages: Default::default(),
             rosters: Default::default(),
+            surveys: Default::default(),
             applying: Applying::new(settings),
         }
     }
@@ -333,6 +334,7 @@ impl Engine {
         self.requests.close(fault);
         self.observer.end_feed(parts!(self), &CloseReason::Stopping);
         self.state.close_watches(refusal, &mut self.requests);
+        self.close_surveys(refusal);
         self.snapshots.close(refusal, &mut self.requests);
         self.admin.close(refusal, &mut self.requests);
         let doubt = fault.map_or(Doubt::Stopped, |fault| Doubt::Halted(fault.clone()));

@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
+use crate::engine::peers::surveys::Neighbour;
 use crate::engine::state::quota::OverQuota;
 use crate::engine::state::room::{check_reserve, check_room};
 use crate::io::{Effect, Event};
@@ -182,6 +183,13 @@ impl Engine {
             }
             Service::Roster(roster) => self.rosters.record_roster(from, roster),
             Service::Init(intent) => self.on_peer_intent(from, intent),
+            Service::Survey(message) => {
+                if let Some(boot) =
+                    self.transport.boot_of(from).filter(|_| self.transport.is_peer(from))
+                {
+                    self.on_survey_message(Neighbour::Peer(from.clone(), boot), message);
+                }
+            }
             Service::Unused => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => {

@@ -108,6 +108,14 @@ impl ClientLinks {
         })
     }
 
+    /// Returns the connections of the same observers, with their ids and releases.
+    pub(crate) fn fed_observers(&self) -> impl Iterator<Item = (ConnId, NodeId, Release)> {
+        self.links.iter().filter_map(|(conn, link)| {
+            link.feed.as_ref().filter(|feed| feed.after != Index::MAX_VALID)?;
+            Some((*conn, NodeId::new(&link.name).ok()?, link.release))
+        })
+    }
+
     /// Returns the number of remote clients, and that of observers.
     pub(crate) fn counts(&self) -> (usize, usize) {
         let observers = self.observers().count();

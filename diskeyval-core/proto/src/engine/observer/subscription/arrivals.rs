@@ -57,6 +57,7 @@ impl Subscription {
                 node.raft.raise_term(term)?;
                 self.backlog.push_message(message);
             }
+            ClientMessage::Survey(message) => self.surveys.push_back((conn, message)),
             _ => self.backlog.push_message(message),
         }
         Ok(None)

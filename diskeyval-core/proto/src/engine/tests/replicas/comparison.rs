@@ -117,7 +117,9 @@ fn request_after(
         Request::InitFrom { .. } => ("Init", Request::Init),
         Request::Init => ("Watch", Request::Watch { range, after, with_keys: false }),
         Request::Watch { .. } => ("Journal", Request::Journal(None)),
-        Request::Journal(_) => ("Snapshot", Request::Snapshot),
+        Request::Journal(_) => ("Survey", Request::Survey("?".into())),
+        Request::Survey(_) => ("ReplyToSurvey", Request::ReplyToSurvey(1, "!".into())),
+        Request::ReplyToSurvey(..) => ("Snapshot", Request::Snapshot),
         Request::Snapshot => {
             ("TransferLeadership", Request::TransferLeadership { to: Some(id("nobody")) })
         }
