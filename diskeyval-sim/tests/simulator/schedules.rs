@@ -64,10 +64,10 @@ fn at(millis: u64) -> Time {
 }
 
 fn is_seated(notes: &[Note], which: usize) -> Option<Time> {
-    first(
-        notes,
-        |what| matches!(what, What::Event { node, text } if *node == which && text == "is admitted"),
-    )
+    first(notes, |what| match what {
+        What::Event { node, text } => *node == which && text == "is admitted",
+        _ => false,
+    })
 }
 
 /// Returns when a node first led in a term above `above`, and that term.

@@ -4,7 +4,8 @@
 -- memory is replaced or guarded.
 
 local native = ...
-local charge, caught, find, next_matches, replace = native.charge, native.caught, native.find, native.next_matches, native.replace
+local charge, caught, find = native.charge, native.caught, native.find
+local next_matches, replace = native.next_matches, native.replace
 local concat, insert, remove, sort = table.concat, table.insert, table.remove, table.sort
 local rep, sub, floor = string.rep, string.sub, math.floor
 
@@ -72,7 +73,9 @@ end
 -- Checks a number that the library would cut to 32 bits.
 local function small(number)
   number = tonumber(number)
-  if not (number and math.abs(number) < 2 ^ 30) then error('a number within 30 bits is expected', 3) end
+  if not (number and math.abs(number) < 2 ^ 30) then
+    error('a number within 30 bits is expected', 3)
+  end
   return number
 end
 
@@ -184,7 +187,9 @@ end
 function redis.replicate_commands() return true end
 
 function redis.set_repl(flags)
-  if flags ~= redis.REPL_ALL then error({ err = 'ERR every change is replicated: redis.set_repl takes only redis.REPL_ALL' }) end
+  if flags ~= redis.REPL_ALL then
+    error({ err = 'ERR every change is replicated: redis.set_repl takes only redis.REPL_ALL' })
+  end
 end
 
 -- There is no debugger.
@@ -203,18 +208,24 @@ local function frozen(fields)
 end
 
 local visible = {
-  assert = assert, error = error, getmetatable = getmetatable, ipairs = ipairs, next = next, pairs = pairs, pcall = try,
-  rawequal = rawequal, rawget = rawget, rawset = rawset, select = select, setmetatable = setmetatable, tonumber = tonumber,
+  assert = assert, error = error, getmetatable = getmetatable, ipairs = ipairs, next = next,
+  pairs = pairs, pcall = try, rawequal = rawequal, rawget = rawget, rawset = rawset,
+  select = select, setmetatable = setmetatable, tonumber = tonumber,
   tostring = tostring, type = type, unpack = spread, xpcall = try_with, _VERSION = _VERSION,
   math = frozen(math), redis = frozen(redis), string = frozen(string), table = frozen(table),
   bit = frozen(native.bit),
-  cjson = frozen({ encode = native.encode, decode = native.decode, null = native.null, encode_keep_buffer = function() end }),
+  cjson = frozen({
+    encode = native.encode, decode = native.decode, null = native.null,
+    encode_keep_buffer = function() end,
+  }),
 }
 -- Scripts for Valkey use this name.
 visible.server = visible.redis
 visible._G = frozen(visible)
 setmetatable(visible, {
-  __index = function(_, name) error("Script attempted to access nonexistent global variable '" .. name .. "'", 2) end,
+  __index = function(_, name)
+    error("Script attempted to access nonexistent global variable '" .. name .. "'", 2)
+  end,
 })
 
 -- Returns the version of the protocol and the result, or else nil and the error.
@@ -223,7 +234,8 @@ local function run(script, call, keys, arguments)
   local ok, result = pcall(script)
   if ok then return protocol, result end
   result = caught(result)
-  return nil, sub(type(result) == 'table' and rawget(result, 'err') or 'ERR ' .. tostring(result), 1, 1000)
+  local message = type(result) == 'table' and rawget(result, 'err') or 'ERR ' .. tostring(result)
+  return nil, sub(message, 1, 1000)
 end
 
 return setmetatable({}, { __index = visible, __newindex = refuse }), run
