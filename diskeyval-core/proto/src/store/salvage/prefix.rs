@@ -3,7 +3,7 @@
 //! Each flush names the flush before it. Damage cuts the log into *runs* of complete flushes:
 //!
 //! ```text
-//! flushes     1   2  XXX  4   5  |  6   7  XXX  9       XXX: damaged, |: next segment
+//! flushes     1   2  ###  4   5  |  6   7  ###  9       ###: damaged, |: next segment
 //! runs       [  A  ]     [  B  ]   [  C  ]     [D]
 //! entries     1..20       31..50    51..70      81..90
 //! snapshot    1..........34
