@@ -623,7 +623,7 @@ fn a_connection_chooses_how_it_reads() {
         for (line, expected) in [("GET k", read), ("GETDEL k", Read::Linearizable)] {
             local.server.receive(CLIENT, &request(line));
             let (number, ask) = local.server.work().remove(0);
-            assert!(matches!(ask, Ask::View(read) if read == expected), "{line}: {ask:?}");
+            core::assert_matches!(ask, Ask::View(read) if read == expected, "{line}");
             local.answer(number, ask);
             assert_eq!(local.read(), b"$-1\r\n");
         }

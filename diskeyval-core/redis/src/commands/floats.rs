@@ -31,7 +31,7 @@ impl Float {
                 .ok()
                 .filter(|text| text.len() < MAX_TEXT)?
                 .to_ascii_lowercase();
-            let unsigned = text.strip_prefix(['+', '-']).unwrap_or(&text);
+            let unsigned = text.trim_prefix(['+', '-']);
             if matches!(unsigned, "inf" | "infinity") {
                 return Some(X87DoubleExtended::INFINITY);
             }
@@ -71,7 +71,7 @@ fn is_decimal(text: &str) -> bool {
     let are_digits =
         |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let (number, exponent) = text.split_once('e').unwrap_or((text, "0"));
-    let exponent = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
+    let exponent = exponent.trim_prefix(['+', '-']);
     are_digits(&number.replacen('.', "", 1)) && are_digits(exponent) && exponent.len() <= 6
 }
 

@@ -1,7 +1,6 @@
 //! Patterns with `*`, `?`, `[a-z]`, `[^a]` and `\`, as `KEYS` and `SCAN` take them.
 
 use alloc::format;
-use core::convert::Infallible;
 
 use bytes::Bytes;
 
@@ -25,7 +24,7 @@ pub(crate) fn check(pattern: &[u8]) -> Result<(), Failure> {
 
 /// Returns whether a text fits a pattern.
 pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    let Ok(fits) = try_match(pattern, text, |_| Ok::<(), Infallible>(()));
+    let Ok(fits) = try_match(pattern, text, |_| Ok::<(), !>(()));
     fits
 }
 

@@ -263,7 +263,7 @@ impl Parser {
 
 /// Returns a number as Redis reads it: decimal, without a plus sign, leading zeros or spaces.
 pub(crate) fn integer(text: &[u8]) -> Option<i64> {
-    let digits = text.strip_prefix(b"-").unwrap_or(text);
+    let digits = text.trim_prefix(b"-");
     let is_plain = match digits {
         b"0" => digits.len() == text.len(),
         [b'1'..=b'9', rest @ ..] => rest.iter().all(u8::is_ascii_digit),
@@ -363,7 +363,8 @@ mod tests {
 
     #[test]
     fn requests_are_read_however_they_arrive() {
-        let sent = b"*2\r\n$3\r\nGET\r\n$5\r\na\r\nb \r\n*0\r\n*1\r\n$0\r\n\r\nset k 'v w' \"\\x41\\n\"\r\n\r\nping\n";
+        let sent = b"*2\r\n$3\r\nGET\r\n$5\r\na\r\nb \r\n*0\r\n*1\r\n$0\r\n\r\n\
+            set k 'v w' \"\\x41\\n\"\r\n\r\nping\n";
         let expected: Vec<Parsed> = vec![
             Ok(vec!["GET".into(), "a\r\nb ".into()]),
             Ok(vec!["".into()]),
@@ -446,8 +447,11 @@ mod tests {
         #[test]
         fn any_bytes_are_read_alike_in_any_pieces(
             parts in prop::collection::vec(prop_oneof![
-                prop::sample::select(vec!["*2\r\n", "*1\r\n", "$1\r\n", "a\r\n", "\"", "'", "\\x4", "get k\n", "*", "$", "\r\n"])
-                    .prop_map(|text| text.as_bytes().to_vec()),
+                prop::sample::select(vec![
+                    "*2\r\n", "*1\r\n", "$1\r\n", "a\r\n", "\"", "'", "\\x4", "get k\n", "*", "$",
+                    "\r\n",
+                ])
+                .prop_map(|text| text.as_bytes().to_vec()),
                 prop::collection::vec(any::<u8>(), 0..4),
             ], 0..20),
             piece in 1..9usize,

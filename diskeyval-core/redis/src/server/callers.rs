@@ -70,7 +70,10 @@ impl Session {
 pub(super) fn log_flush(node: &str, caller: &str, before: u64, until: Option<u64>) {
     let until = until.map(|until| format!(" {until}")).unwrap_or_default();
     log!(
-        info, %node, "the Redis client {caller} has flushed keys: `undo \"\" {before}{until}` brings them back while the history has them"
+        info,
+        %node,
+        "the Redis client {caller} has flushed keys: `undo \"\" {before}{until}` brings them \
+         back while the history has them"
     );
 }
 

@@ -142,7 +142,10 @@ pub(super) fn execute(
         (turn.requests, turn.reply_bytes) = (turn.requests + 1, turn.reply_bytes + reply.size());
         turn.steps = turn.steps.saturating_add(call.shared.effort.steps());
         let waits_for_commit = call.keys.needs_commit();
-        mutate!(waits_for_commit, RedisCommitsApart => waits_for_commit && !call.keys.depends_on_others);
+        mutate!(
+            waits_for_commit,
+            RedisCommitsApart => waits_for_commit && !call.keys.depends_on_others
+        );
         if waits_for_commit || matches!(request, Request::Multi(_)) {
             requests.push((request, reply));
         } else {

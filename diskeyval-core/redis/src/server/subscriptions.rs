@@ -10,7 +10,6 @@ use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::convert::Infallible;
 
 use bytes::Bytes;
 use diskeyval_proto::Error;
@@ -162,7 +161,7 @@ fn is_match(pattern: Option<&Bytes>, channel: &[u8], bytes: &mut usize) -> bool 
     pattern.is_none_or(|pattern| {
         let Ok(fits) = glob::try_match(pattern, channel, |compared| {
             *bytes = bytes.saturating_add(compared);
-            Ok::<(), Infallible>(())
+            Ok::<(), !>(())
         });
         fits
     })

@@ -95,5 +95,5 @@ fn the_replies_of_a_block_keep_no_former_versions_of_a_value() {
     ["APPEND k x", "GETRANGE k 0 0"].iter().for_each(|line| commands.push(&typed(line)));
     let reply = call.multi(&commands::Multi { commands: commands.finish(), watched: Vec::new() });
     let Ok(Reply::Array(replies)) = reply else { panic!("{reply:?}") };
-    assert!(matches!(&replies[1], Reply::Bulk(part) if part == "v" && part.is_unique()));
+    core::assert_matches!(&replies[1], Reply::Bulk(part) if part == "v" && part.is_unique());
 }

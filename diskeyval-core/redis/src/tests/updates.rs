@@ -301,17 +301,28 @@ proptest! {
     #[test]
     fn a_pipeline_does_what_its_requests_do_one_by_one(
         kinds in prop::sample::select(vec![7, COMMANDS.len()]),
-        drawn in prop::collection::vec((0..COMMANDS.len(), prop::sample::select(&["a", "b", "c"][..])), 1..40),
-        disturbed in prop::collection::vec(prop::option::weighted(0.2, prop::sample::select(&["a", "b", "c"][..])), 20),
+        drawn in prop::collection::vec(
+            (0..COMMANDS.len(), prop::sample::select(&["a", "b", "c"][..])),
+            1..40,
+        ),
+        disturbed in prop::collection::vec(
+            prop::option::weighted(0.2, prop::sample::select(&["a", "b", "c"][..])),
+            20,
+        ),
     ) {
-        let line = |(nth, (command, key)): (usize, &(usize, &str))| COMMANDS[command % kinds].replace('@', key).replace('#', &(nth % 10).to_string());
+        let line = |(nth, (command, key)): (usize, &(usize, &str))| {
+            COMMANDS[command % kinds].replace('@', key).replace('#', &(nth % 10).to_string())
+        };
         let pipeline: Vec<String> = drawn.iter().enumerate().map(line).collect();
-        let (mut apart, mut together) = (LocalRedis::new(100, 100_000), LocalRedis::new(100, 100_000));
-        let expected: String = pipeline.iter().map(|line| ask(&mut apart, &request(line))).collect();
+        let (mut apart, mut together) =
+            (LocalRedis::new(100, 100_000), LocalRedis::new(100, 100_000));
+        let expected: String =
+            pipeline.iter().map(|line| ask(&mut apart, &request(line))).collect();
         let mut disturbed = disturbed.into_iter();
         let replies = run_by(&mut together, &[pipeline], |local, batch| {
             if let Some(key) = disturbed.next().flatten()
-                && let Some(found) = local.store.view().find(key.as_bytes()).map(|found| found.to_bytes())
+                && let Some(found) =
+                    local.store.view().find(key.as_bytes()).map(|found| found.to_bytes())
             {
                 _ = local.write(Op::set(key, found).expires(Expiry::Keep).into());
                 local.updates.pop();

@@ -197,7 +197,10 @@ mod tests {
     proptest! {
         #[test]
         fn the_delta_of_several_edits_has_the_bytes_that_all_have_kept(
-            edits in prop::collection::vec(prop::collection::vec((0..120_usize, 0..4_usize, 0..4_usize), 0..4), 1..60),
+            edits in prop::collection::vec(
+                prop::collection::vec((0..120_usize, 0..4_usize, 0..4_usize), 0..4),
+                1..60,
+            ),
         ) {
             let first: Vec<u8> = (0..NEW).collect();
             let (mut value, mut all) = (Bytes::from(first.clone()), Delta::whole(first.len()));

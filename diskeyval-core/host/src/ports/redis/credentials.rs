@@ -186,8 +186,10 @@ fn password(text: &str) -> Result<String, String> {
         return Err("the file has several lines: the password is one".into());
     }
     if password != password.trim() {
-        log::warn!(target: log::REDIS, "the password for Redis clients begins or ends with a space, which \
-            clients must send");
+        log::warn!(
+            target: log::REDIS,
+            "the password for Redis clients begins or ends with a space, which clients must send"
+        );
     }
     Ok(password.into())
 }

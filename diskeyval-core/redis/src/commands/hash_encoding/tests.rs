@@ -60,12 +60,20 @@ fn a_value_that_ends_like_an_index_is_a_value() {
 proptest! {
     #[test]
     fn a_hash_is_a_map(
-        rounds in prop::collection::vec((0..900_usize, 0..400_usize, prop::option::weighted(0.6, 0..200_usize)), 1..12),
+        rounds in prop::collection::vec(
+            (0..900_usize, 0..400_usize, prop::option::weighted(0.6, 0..200_usize)),
+            1..12,
+        ),
         count in 1..50_usize,
     ) {
         let (mut hash, mut model) = (Hash::parse(None).expect("a hash"), BTreeMap::new());
         for (first, fields, len) in rounds {
-            let change = |number: usize| (Bytes::from(format!("f{number}")), len.map(|len| Bytes::from(vec![7; (len + number) % 200])));
+            let change = |number: usize| {
+                (
+                    Bytes::from(format!("f{number}")),
+                    len.map(|len| Bytes::from(vec![7; (len + number) % 200])),
+                )
+            };
             let changes: Vec<_> = (first..first + fields).map(change).collect();
             hash = edited(&hash, &changes);
             for (field, value) in changes {
@@ -75,7 +83,11 @@ proptest! {
                     None => model.remove(&field),
                 };
             }
-            prop_assert!(as_released(&hash) == model && hash.len == model.len() && (hash.len <= SMALL || hash.bits.is_some()));
+            prop_assert!(
+                as_released(&hash) == model
+                    && hash.len == model.len()
+                    && (hash.len <= SMALL || hash.bits.is_some())
+            );
         }
         let (mut scanned, mut cursor) = hash.scan(0, count);
         while cursor != 0 {
@@ -87,14 +99,24 @@ proptest! {
 
     /// Programs can write any bytes.
     #[test]
-    fn a_corrupted_hash_causes_no_panic(damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..60)) {
+    fn a_corrupted_hash_causes_no_panic(
+        damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..60),
+    ) {
         let mut value = edited(&released(&numbered(140)), &[]).stored.to_vec();
-        damage.into_iter().for_each(|(place, byte)| *place.get_mut(&mut value[MARK.len()..]) = byte);
+        damage
+            .into_iter()
+            .for_each(|(place, byte)| *place.get_mut(&mut value[MARK.len()..]) = byte);
         if let Ok(hash) = Hash::parse(Some(value.into())) {
             let pairs = numbered(200);
-            let changes: Vec<_> = pairs.iter().map(|(field, value)| (field, (field.len() != 3).then_some(value))).collect();
+            let changes: Vec<_> = pairs
+                .iter()
+                .map(|(field, value)| (field, (field.len() != 3).then_some(value)))
+                .collect();
             let (edited, _) = hash.clone().edit(&changes, usize::MAX);
-            prop_assert!(is_hash(&edited.into_value(&hash.stored)) && hash.scan(77, 1000).0.len() <= hash.stored.len());
+            prop_assert!(
+                is_hash(&edited.into_value(&hash.stored))
+                    && hash.scan(77, 1000).0.len() <= hash.stored.len()
+            );
         }
     }
 }

@@ -163,15 +163,18 @@ mod tests {
 
         #[test]
         fn integers_are_formatted_as_in_c(
-            template in "(a?(%%)?%[-+ #0]{0,4}[0-9]{0,2}(\\.[0-9]{0,2})?[diouxXf]){1,2}|%[-0-9.%ds]{0,8}",
+            template in
+                "(a?(%%)?%[-+ #0]{0,4}[0-9]{0,2}(\\.[0-9]{0,2})?[diouxXf]){1,2}|%[-0-9.%ds]{0,8}",
             number in prop_oneof![-2.0..2.0, -1e13..1e13, -9e18..9e18],
         ) {
-            let [expected, found] = results("return string.format(...)", (template.as_str(), number, "1798400000123"));
+            let [expected, found] =
+                results("return string.format(...)", (template.as_str(), number, "1798400000123"));
             prop_assert_eq!(found, expected);
         }
 
         #[test]
-        fn integers_are_read_as_in_c(text in " ?[-+]?(0x)?[0-9a-fA-F]{0,18} ?", base in prop_oneof![Just(16), 0..38]) {
+        fn integers_are_read_as_in_c(
+        ) {
             let [expected, found] = results("return ('%.0f'):format(tonumber(...) or \
                 -1)", (text.as_str(), base));
             prop_assert_eq!(found, expected);

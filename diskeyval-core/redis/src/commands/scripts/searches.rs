@@ -184,9 +184,11 @@ mod tests {
 
     const SCRIPT: &str = "local text, pattern, from, all = ARGV[1], ARGV[2], ARGV[3], {}
         for one, two in text:gmatch(pattern) do all[#all + 1] = {one, two} end
-        return {all, {text:find(pattern, from)}, {text:find(pattern, from, true)}, {text:match(pattern, from)},
-            {text:gsub(pattern, '<%0%1%%>')}, {text:gsub(pattern, {a = 1}, 2)}, {text:gsub(pattern, string.upper)},
-            {text:gsub(pattern, 7, from / 2)}, {text:gsub(pattern, 'a%')}, {text:gsub('[', '', 0)}}";
+        return {all, {text:find(pattern, from)}, {text:find(pattern, from, true)},
+            {text:match(pattern, from)}, {text:gsub(pattern, '<%0%1%%>')},
+            {text:gsub(pattern, {a = 1}, 2)}, {text:gsub(pattern, string.upper)},
+            {text:gsub(pattern, 7, from / 2)},
+            {text:gsub(pattern, 'a%')}, {text:gsub('[', '', 0)}}";
 
     fn compare_with_lua(text: String, pattern: String, from: i32) {
         let words = [text, pattern, from.to_string()];
@@ -224,7 +226,8 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(1000))]
 
         #[test]
-        fn patterns_match_as_in_lua(text in "[ab1 ()]{0,8}", parts in collection::vec(sample::select(PARTS), 0..5), from in -4..10) {
+        fn patterns_match_as_in_lua(
+        ) {
             compare_with_lua(text, parts.concat(), from);
         }
     }
