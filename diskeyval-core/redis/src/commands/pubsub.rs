@@ -41,7 +41,7 @@ fn survey(shared: &mut Shared, caller: &Caller, topic: Topic) -> Result<Arc<Surv
         Some(survey) => Ok(survey.clone()),
         // A script can ask for other channels each time that it runs.
         None if caller.surveys.len() >= MAX_OPERATIONS => Err(alloc::format!(
-            "ERR a request can have {MAX_OPERATIONS} different PUBSUB commands: ask for less at once"
+            "ERR a request can have {MAX_OPERATIONS} different PUBSUB commands: send fewer"
         )
         .into()),
         None => Err(shared.effort.wait_for_survey(topic)),

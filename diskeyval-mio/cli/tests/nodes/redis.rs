@@ -116,6 +116,35 @@ fn a_watch_reports_each_write_of_concurrent_clients_and_one_for_a_transaction() 
     }
 }
 
+#[test]
+fn a_pipeline_takes_few_syncs_whether_its_conditions_hold_or_not() {
+    let (dir, [port], mut command) = (Scratch::new(), ports(), crate::common::diskeyval());
+    command.args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", &dir.file("data")]);
+    let mut node = Node::of(command.args(["--redis", &format!("127.0.0.1:{port}")]));
+    node.set("other", "stays");
+    let mut syncs = || node.json("metrics")["persistenceSaves"].as_u64().expect("a count");
+    let mut stream = BufReader::new(connect(port).expect("it listens"));
+    for (requests, replies) in [
+        ("SET k# v XX\r\nEXPIRE k# 600\r\n", "$-1\r\n:0\r\n"),
+        ("SETNX k# v\r\nEXPIRE k# 600\r\n", ":1\r\n:1\r\n"),
+        ("SETNX k# v\r\nEXPIRE k# 600\r\n", ":0\r\n:1\r\n"),
+        ("SET k# v XX\r\nEXPIRE k# 600\r\n", "+OK\r\n:1\r\n"),
+        ("DEL k#\r\nHSET k# f v\r\nEXPIRE k# 600\r\n", ":1\r\n:1\r\n:1\r\n"),
+        ("SET one 1 XX\r\n", "$-1\r\n"),
+    ] {
+        let before = syncs();
+        let pipeline: String =
+            (0..1000).map(|nth| requests.replace('#', &nth.to_string())).collect();
+        stream.get_mut().write_all(pipeline.as_bytes()).expect("it reads");
+        let mut found = vec![0; replies.len() * 1000];
+        io::Read::read_exact(&mut stream, &mut found).expect("all replies");
+        assert!(found == replies.repeat(1000).as_bytes(), "{requests}");
+        // A quick disk syncs a chain in several parts. A round trip for each key takes over 1,000.
+        let taken = syncs() - before;
+        assert!((1..=400).contains(&taken), "{requests}: {taken}");
+    }
+}
+
 /// Connects to `n1` by TLS, with the certificate of `n2` or with none.
 fn secure(
     dir: &Scratch,

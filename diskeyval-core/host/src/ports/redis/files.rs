@@ -86,8 +86,12 @@ impl RedisFiles {
                 warnings.due_for(self.certificates().iter().map(|certificate| ("", certificate)))
             {
                 if let Event::CertExpires { whose, days_left } = event {
-                    log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port \
-                        expires: renew it");
+                    log::warn!(
+                        target: log::REDIS,
+                        whose,
+                        days_left,
+                        "a certificate of the Redis port expires: renew it"
+                    );
                 }
             }
             if stop.recv_timeout(READ_INTERVAL) != Err(RecvTimeoutError::Timeout) {

@@ -122,6 +122,10 @@ pub(super) async fn clients(fixture: &Fixture<'_>) {
         three.expect(&format!("*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\n{text}\r\n"));
     }
 
+    // `PUBSUB` counts them, but `PUBLISH` only those of its own node.
+    one.ask("PUBSUB NUMSUB news none", "*4\r\n$4\r\nnews\r\n:1\r\n$4\r\nnone\r\n:0\r\n");
+    one.ask("PUBSUB CHANNELS n*\r\nPUBSUB NUMPAT", "*1\r\n$4\r\nnews\r\n:1\r\n");
+
     let address = nodes[0].redis_addr().expect("configured");
     let sentinel_address = nodes[0].redis_sentinel_addr().expect("configured");
     let mut sentinel = Client(TcpStream::connect(sentinel_address).expect("it listens"));
