@@ -19,8 +19,6 @@ mod notes;
 mod recording;
 mod replay;
 mod ring;
-pub(crate) mod rules;
-pub(crate) mod script;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -32,8 +30,6 @@ pub use full::FullRecorder;
 pub use notes::{DiskNote, DiskWork, Message, Note, RequestKind, Requests, Verdict};
 pub use recording::{FlightRecording, Run, utc};
 pub use replay::{Replay, Step};
-pub use rules::{Broken, RULES};
-pub use script::to_script;
 pub use status::StatusNote;
 
 use crate::engine::Engine;

@@ -197,8 +197,6 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         // its timer.
         ["alone", node] => world.alone(node),
         ["tell", peer, message @ ..] => world.tell(peer, message),
-        ["time-out", node] => world.time_out(node),
-        ["lose-leader", node] => world.lose_leader(node),
         ["write", node, count] => world.write_at_once(node, count.parse().expect("a number")),
         // Delivers the messages that are in transit, and runs one turn of each node.
         ["step"] => world.step(),

@@ -172,10 +172,4 @@ impl Raft {
         let own = common.rank(&common.id);
         turns.give_way(&own, &common.rank(to), has_same_log, common.now, &common.settings);
     }
-
-    /// Returns `true` if a broken link has released this node from its loyalty.
-    #[cfg(any(test, feature = "record"))]
-    pub(crate) fn is_released(&self) -> bool {
-        self.common.election.failover.is_released()
-    }
 }

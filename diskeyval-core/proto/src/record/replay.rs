@@ -8,8 +8,7 @@ use core::time::Duration;
 use super::digest::{Digest, PARTS};
 use super::file::{Format, Unpacker};
 use super::inputs::{Record, Start};
-use super::rules::Rules;
-use super::{BadRecording, Broken, Recorder};
+use super::{BadRecording, FullRecorder, Recorder};
 use crate::config::Settings;
 use crate::engine::Engine;
 use crate::io::Input;
@@ -20,10 +19,8 @@ use crate::types::{Instant, ProgramVersion};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Step {
-    /// The turn had the recorded effects, and broke no rule.
+    /// The turn had the recorded effects.
     Matches,
-    /// The turn broke a rule.
-    Broken(Broken),
     /// The turn had other effects than the recorded ones: other messages, for example.
     Differs(Vec<&'static str>),
     /// There is no further turn. Without `is_complete`, the recording ends before its node did, as
@@ -40,7 +37,6 @@ pub struct Replay<'f> {
     program: String,
     settings: Settings,
     engine: Engine,
-    rules: Rules,
     inputs: Vec<Input>,
     turns: u64,
     first: Instant,
@@ -105,7 +101,6 @@ impl<'f> Replay<'f> {
             records,
             program,
             engine: Engine::open(Settings { version, ..settings.clone() }, Seed(seed)),
-            rules: Rules::new(&settings),
             settings,
             inputs: Vec::new(),
             turns: 0,
@@ -124,7 +119,7 @@ impl<'f> Replay<'f> {
     /// If the engine panics. The recorded node has then panicked as well, unless the file was made
     /// by hand.
     pub fn step(&mut self) -> Result<Step, BadRecording> {
-        self.step_with(&mut None::<Rules>)
+        self.step_with(&mut None::<FullRecorder>)
     }
 
     /// Runs the next turn, and shows it to a recorder.
@@ -155,9 +150,6 @@ impl<'f> Replay<'f> {
             self.first = self.now;
         }
         let digest = self.run_turn(recorder);
-        if let Some(broken) = self.rules.take_broken() {
-            return Ok(Step::Broken(broken));
-        }
         let differs =
             |part: &usize| recorded.is_none_or(|recorded| recorded.0[*part] != digest.0[*part]);
         let parts: Vec<&str> = (0..PARTS.len()).filter(differs).map(|part| PARTS[part]).collect();
@@ -165,21 +157,17 @@ impl<'f> Replay<'f> {
     }
 
     fn run_turn(&mut self, recorder: &mut impl Recorder) -> Digest {
-        self.rules.begin(self.now);
         recorder.begin(self.now);
         let mut turn = self.engine.turn(self.now);
         for input in self.inputs.drain(..) {
-            self.rules.input(&input);
             recorder.input(&input);
             turn.input(input);
         }
         let mut digest = Digest::default();
         for effect in turn.end() {
             digest.add(&effect);
-            self.rules.effect(&effect);
             recorder.effect(&effect);
         }
-        self.rules.end(&self.engine);
         recorder.end(&self.engine);
         digest
     }

@@ -306,44 +306,6 @@ fn the_writes_of_a_remote_client_are_recorded() {
     assert_eq!(found, [(2, Verdict::Ok, 7), (1, Verdict::Unknown, 7), (1, Verdict::Refused, 7)]);
 }
 
-/// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far
-/// ahead of its commit index.
-#[test]
-fn a_script_brings_a_node_to_where_the_recorded_one_was() {
-    // What waits for the disk before a script begins is durable in it.
-    let story = STORY.replace("hold-disk n2 n3", "").replace("advance 1200ms", "");
-    let mut worlds = [played(&story), played(&story.replace("cut n2", "kill n2"))];
-    let shape = |engine: &Engine| {
-        let vitals = engine.vitals();
-        (vitals.role, vitals.last.index.0 - vitals.commit.0)
-    };
-    let mut roles = Vec::new();
-    for (world, node) in [(0, "n1"), (0, "n2"), (0, "n3"), (1, "n1"), (1, "n3")] {
-        let file = worlds[world].recording(node);
-        let mut replay = open(&file).expect("a recording");
-        let mut former = None;
-        while replay.step() == Ok(Step::Matches) {
-            let now = replay.engine().is_member().then(|| shape(replay.engine()));
-            if core::mem::replace(&mut former, now).is_none_or(|former| Some(former) == now) {
-                continue;
-            }
-            for turns in [1, 4] {
-                let script = to_script(open(&file).expect("a recording"), replay.turns(), turns)
-                    .expect("a voter");
-                assert_eq!(find(script.as_bytes(), "secret"), None);
-                let reached = played(&script).engine("n1").map(shape);
-                assert_eq!(reached, now, "{node}, turn {}:\n{script}", replay.turns());
-            }
-            roles.extend(now.map(|(role, _)| role.to_string()));
-        }
-    }
-    assert!(
-        ["follower", "pre-candidate", "candidate", "leader"]
-            .iter()
-            .all(|role| roles.contains(&String::from(*role)))
-    );
-}
-
 /// Returns a golden file. One that is missing is written: that of a new version. None is ever
 /// replaced.
 fn golden(name: &str, present: impl FnOnce() -> Vec<u8>) -> Vec<u8> {

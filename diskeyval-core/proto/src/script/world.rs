@@ -17,7 +17,6 @@ use super::print;
 use crate::engine::Engine;
 use crate::io::{Answer, Effect, Input};
 use crate::kv::View;
-use crate::record::rules::Rules;
 use crate::record::{FullRecorder, Recorder};
 use crate::testkit;
 use crate::types::{DialError, DialId, Instant, NodeId, Timer};
@@ -43,8 +42,6 @@ pub(crate) struct World {
     view: Option<View>,
     /// The node whose peers the script plays.
     alone: Option<String>,
-    /// Whether it has to keep its rules: from the end of the command `alone` on.
-    checks_rules: bool,
 }
 
 #[derive(Default)]
@@ -65,8 +62,6 @@ struct Node {
     jitter: Option<u16>,
     /// The recorder of its latest process run, and the beginning of the file.
     recorder: Option<(FullRecorder, Vec<u8>)>,
-    /// Only for a node that is alone.
-    rules: Option<Rules>,
 }
 
 /// The suffix of the second process with the same node id.
@@ -268,16 +263,14 @@ impl World {
         let inputs = self.engines.nodes[at].inbox.clone();
         let effects = self.engines.turn(at);
         if let Some(engine) = &self.engines.nodes[at].engine {
-            let Node { disk, recorder, rules, .. } =
+            let Node { disk, recorder, .. } =
                 self.nodes.get_mut(name).expect("it has taken a turn");
             let (records, last) = engine.journal();
             disk.note(records, last);
-            rules.turn(self.engines.now, &inputs, &effects, engine);
             recorder.iter_mut().for_each(|(recorder, _)| {
                 recorder.turn(self.engines.now, &inputs, &effects, engine)
             });
         }
-        self.check_rules(name);
         for effect in effects {
             self.perform(name, effect);
         }

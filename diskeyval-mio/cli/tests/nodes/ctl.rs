@@ -394,10 +394,4 @@ fn a_node_is_recorded_in_both_ways_and_the_commands_read_the_recordings() {
     fails(&["timeline", &page], 2, ["is no recording"]);
     fails(&["timeline", &script], 2, ["cannot read"]);
     fails(&["replay", &flight], 2, ["use `diskeyval timeline`"]);
-    fails(&["replay", &full, "--to-script", &page], 2, ["exists already"]);
-    let alone = run(&["replay", &full, "--to-script", &script]);
-    assert!(
-        text(&alone.stderr).contains("not one of several voters")
-            && !fs::exists(&script).expect("a name")
-    );
 }

@@ -164,12 +164,3 @@ impl Node {
         self.events.iter().any(|event| matches!(event, Event::Damaged(_)))
     }
 }
-
-impl crate::engine::Engine {
-    /// Acts as if the link to the leader had broken, but keeps the link.
-    pub(crate) fn lose_leader(&mut self) {
-        if let Some(leader) = self.raft.leader().cloned() {
-            self.raft.link_broke(&leader);
-        }
-    }
-}

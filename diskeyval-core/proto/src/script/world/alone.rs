@@ -1,5 +1,4 @@
-//! One node whose peers are played by the script. `diskeyval replay --to-script` writes such
-//! scripts.
+//! One node whose peers are played by the script.
 
 use std::format;
 use std::vec::Vec;
@@ -11,14 +10,15 @@ use bytes::BytesMut;
 use super::World;
 use crate::io::{Input, Request};
 use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, VoteRequest};
-use crate::record::script::ALONE_UP_TO;
 use crate::transport::wire::write_raft;
 use crate::types::{Entry, EntryId, Index, Payload, Term};
 
+/// The command `alone` leaves a node with a log up to this index, in term 1.
+const ALONE_UP_TO: u64 = 100;
+
 impl World {
     /// Starts all nodes, lets `name` follow another one up to a fixed entry, and freezes the
-    /// others. Its election timer is as late as it can be, its links never time out, and it has to
-    /// keep the rules of a single node.
+    /// others. Its election timer is as late as it can be, and its links never time out.
     pub(crate) fn alone(&mut self, name: &str) {
         let others: Vec<_> = self.nodes.keys().filter(|other| *other != name).cloned().collect();
         let seen = self.lines.len();
@@ -44,7 +44,6 @@ impl World {
             ],
         );
         self.lines.truncate(seen);
-        self.checks_rules = true;
     }
 
     /// Gives the node that is alone a message of a peer, written as in a conversation.
@@ -151,39 +150,10 @@ impl World {
         self.exchange();
     }
 
-    /// Lets the node that is alone begin an election as early as it may, which can take time.
-    pub(crate) fn time_out(&mut self, name: &str) {
-        let end = self.engines.now + Duration::from_secs(60);
-        while !self.engine(name).expect("it runs").may_time_out(self.engines.now) {
-            assert!(self.engines.now < end, "{name} has no election timer");
-            self.advance(Duration::from_millis(1));
-        }
-        let now = self.engines.now;
-        self.process(name).engine.as_mut().expect("it runs").time_out(now);
-        self.turn(name);
-        self.exchange();
-    }
-
-    /// Releases the node that is alone, as a broken link to its leader does.
-    pub(crate) fn lose_leader(&mut self, name: &str) {
-        self.turn(name);
-        self.process(name).engine.as_mut().expect("it runs").lose_leader();
-        self.turn(name);
-        self.exchange();
-    }
-
     /// Returns the full recording of the latest process run of a node.
     pub(crate) fn recording(&mut self, name: &str) -> Vec<u8> {
         let (recorder, mut file) = self.node(name).recorder.clone().expect("it has started");
         crate::record::pack(&recorder.finish(), &mut file);
         file
-    }
-
-    /// Ends the script if the node that is alone has broken a rule.
-    pub(super) fn check_rules(&mut self, name: &str) {
-        let broken = self.node(name).rules.as_mut().and_then(|rules| rules.take_broken());
-        if let Some(broken) = broken.filter(|_| self.checks_rules) {
-            panic!("{name} breaks {broken}");
-        }
     }
 }

@@ -10,7 +10,6 @@ use crate::config::Config;
 use crate::engine::Engine;
 use crate::prng::Seed;
 use crate::record::FullRecorder;
-use crate::record::rules::Rules;
 use crate::script::disk::Disk;
 
 impl World {
@@ -67,8 +66,6 @@ impl World {
         settings.highest_protocol = self.node(name).highest_protocol;
         let seed = Seed::from_u64(self.starts);
         self.node(name).recorder = Some(FullRecorder::new(&settings, &seed));
-        self.node(name).rules =
-            (self.alone.as_deref() == Some(name)).then(|| Rules::new(&settings));
         self.process(name).engine = Some(match self.node(name).jitter {
             Some(jitter) => Engine::open_with_fixed_jitter(settings, seed, jitter),
             None => Engine::open(settings, seed),
