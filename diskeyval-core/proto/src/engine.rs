@@ -16,20 +16,20 @@ pub(crate) mod tests;
 mod wiring;
 
 use alloc::collections::{BTreeMap, VecDeque};
-use alloc::string::{String, ToString};
+use alloc::string::String;
 
 use bytes::Bytes;
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Effect, Input};
-pub use crate::raft::STEPS_DOWN;
-use crate::raft::{Raft, StepDown};
+use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, Configuration, Deadline, Instant, Metrics, NodeId, Status, Term, Ticket, Timer, earlier,
+    Asker, Configuration, Deadline, Decision, Instant, Metrics, NodeId, Status, StepDown, Term,
+    Ticket, Timer, earlier,
 };
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
@@ -217,7 +217,7 @@ impl Engine {
     fn report_step_down(&mut self, why: StepDown) {
         // A node that has stopped or halted can still get turns, in which it only answers requests.
         if !self.is_over() {
-            parts!(self).report_decision(why.to_string());
+            parts!(self).report_decision(Decision::StepsDown(why));
         }
     }
 

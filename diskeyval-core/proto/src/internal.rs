@@ -23,9 +23,8 @@ pub use self::shared_map::SharedMap;
 use crate::config::{ClientAccess, ClientSettings, Config, Limits, Redis, Settings};
 pub use crate::config::{MIN_MEMORY, options, without_cluster};
 use crate::engine::Engine;
-pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader, STEPS_DOWN};
+pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
 pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
-pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::View;
@@ -43,10 +42,10 @@ pub use crate::store::{ReadFiles, Remark};
 pub use crate::tls::provider;
 pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::{
-    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts,
-    Kept, Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, RangeLookup,
-    RangeQuery, TTLS, Tally, appended_from, appended_key, compact, counter, key_in_queue, millis,
-    prefix_of_appended, revision_ceiling, whole,
+    Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Decision, Found,
+    Hosts, Kept, Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch,
+    RangeLookup, RangeQuery, StepDown, Stop, TTLS, Tally, appended_from, appended_key, compact,
+    counter, key_in_queue, millis, prefix_of_appended, revision_ceiling, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes,

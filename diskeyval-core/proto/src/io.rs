@@ -11,7 +11,7 @@ mod disk;
 mod request;
 
 use alloc::boxed::Box;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -23,9 +23,10 @@ pub use self::request::LockEntry;
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
 use crate::types::{
-    Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError,
-    DialId, Error, Fault, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange, MemoryUsage,
-    NodeId, OpId, Outcome, Position, RangeQuery, Status, Term, Ticket, Update, Versioned,
+    Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, Decision,
+    DialError, DialId, Error, Fault, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange,
+    MemoryUsage, NodeId, OpId, Outcome, Position, RangeQuery, Status, Term, Ticket, Update,
+    Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -649,6 +650,8 @@ pub enum Event {
     Decision {
         /// What it does, and why.
         what: String,
+        #[doc(hidden)]
+        decision: Box<Decision>,
     },
     /// Something new keeps a node with discovery from bootstrapping or joining a cluster, or from
     /// mending it.
@@ -657,6 +660,12 @@ pub enum Event {
         /// What it is, and what to do.
         why: String,
     },
+}
+
+impl From<Decision> for Event {
+    fn from(decision: Decision) -> Event {
+        Event::Decision { what: decision.to_string(), decision: Box::new(decision) }
+    }
 }
 
 /// A committed update of one key.

@@ -6,6 +6,7 @@ mod batch;
 mod callers;
 mod command;
 mod compact;
+mod decision;
 pub(crate) mod entry;
 pub(crate) mod error;
 mod expiry;
@@ -45,6 +46,8 @@ pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{PREFETCH_BATCH, compact};
 pub(crate) use compact::{make_room, prefetch};
+pub(crate) use decision::SlowRoundTrip;
+pub use decision::{Decision, StepDown, Stop};
 pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, StorageKind, Write};
 pub use error::{
     CloseReason, ConfigError, Damage, DialError, Doubt, Error, Fault, Hindrance, Obstacle, Refusal,

@@ -55,16 +55,16 @@ impl World<'_> {
         (0..self.nodes.len()).for_each(|node| self.press(node));
     }
 
-    /// Shows a decision of a node to the rules. Patience grows only if the driver keeps deadlines,
-    /// and not beyond the RPC timeout.
-    pub(super) fn check_patience(&mut self, node: usize, decision: &str) {
+    /// Shows the rules how long a leader has waited for its quorum. Patience grows only if the
+    /// driver keeps deadlines, and not beyond the RPC timeout.
+    pub(super) fn check_patience(&mut self, node: usize, waited: Duration) {
         let timeout = self.setting.election_timeout;
         let has_room =
             timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
         if self.variants.applies_later && has_room {
             // The node's time, which stands still while its clock makes up for a jump back.
             let now = self.nodes[node].clock.reckon(self.now);
-            let has_learned = self.conduct.pressure.check_patience(node, now, decision, timeout);
+            let has_learned = self.conduct.pressure.check_patience(node, now, waited, timeout);
             self.judge(has_learned);
         }
     }

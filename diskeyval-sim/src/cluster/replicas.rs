@@ -9,7 +9,7 @@ use core::time::Duration;
 use diskeyval_core::{Address, Engine, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
 use diskeyval_proto::inspect::Members;
-use diskeyval_proto::internal::{STEPS_DOWN, SmallMap};
+use diskeyval_proto::internal::{Decision, SmallMap};
 
 use super::crowd::Crowd;
 use super::load::Load;
@@ -43,7 +43,7 @@ pub(crate) struct Fleet {
     /// The highest commit index at the last look, and when a replica last lacked that entry.
     pub(super) lag: Unhashed<(Index, Time)>,
     /// What each replica has decided.
-    pub(crate) decisions: Unhashed<Vec<(usize, String)>>,
+    pub(crate) decisions: Unhashed<Vec<(usize, Decision)>>,
     /// How many connections all nodes have begun.
     pub(crate) dials: Unhashed<u64>,
     /// While this is set: for each node, the most bytes that another one has sent it at once.
@@ -364,11 +364,10 @@ impl World<'_> {
         self.judge(checked);
     }
 
-    /// Notes a decision of a replica, which may be the cue for the steps of the plan. The reason of
-    /// a leader that steps down is none.
-    pub(super) fn see_decision(&mut self, node: usize, what: &str) {
-        if let Some(replica) = self.nodes[node].replica.filter(|_| !what.starts_with(STEPS_DOWN)) {
-            self.fleet.decisions.push((replica, what.into()));
+    /// Notes a decision of a replica, which may be the cue for the steps of the plan.
+    pub(super) fn see_decision(&mut self, node: usize, decision: &Decision) {
+        if let Some(replica) = self.nodes[node].replica {
+            self.fleet.decisions.push((replica, decision.clone()));
             self.count_for_cue();
         }
     }
@@ -376,6 +375,13 @@ impl World<'_> {
 
 /// What a platform and the faults can know. Nodes with fixed peers are no replicas.
 impl World<'_> {
+    /// Returns the first replica that has decided to bootstrap a cluster.
+    pub(crate) fn founder(&self) -> Option<usize> {
+        self.fleet.decisions.iter().find_map(|(replica, decision)| {
+            matches!(decision, Decision::Bootstraps(_) | Decision::Restores(_)).then_some(*replica)
+        })
+    }
+
     /// Returns the node that a replica is now.
     pub(crate) fn node_of(&self, replica: usize) -> usize {
         self.fleet.replicas[replica].node

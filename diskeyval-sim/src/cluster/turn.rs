@@ -8,6 +8,7 @@ use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::{Said, Vitals, Word};
+use diskeyval_proto::internal::{Decision, StepDown};
 
 use super::pressure::Work;
 use super::{World, ask_checkers};
@@ -123,9 +124,14 @@ impl World<'_> {
             if matches!(event, Event::Removed) {
                 self.coverage.count("members: a removed node learns of its removal");
             }
-            if let Event::Decision { what, .. } = &event {
-                self.see_decision(node, what);
-                self.check_patience(node, what);
+            if let Event::Decision { decision, .. } = &event {
+                match **decision {
+                    Decision::StepsDown(StepDown::QuorumLost(waited)) => {
+                        self.check_patience(node, waited)
+                    }
+                    Decision::StepsDown(_) => {}
+                    _ => self.see_decision(node, decision),
+                }
             }
             self.with_program(|program, hands| program.event(hands, node, &event));
         }

@@ -4,6 +4,7 @@
 //! warns once it has lasted: see `problem_log.rs`.
 
 use diskeyval_proto::identity::Identity;
+use diskeyval_proto::internal::Decision;
 use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CloseReason, DialError, Event, FileName, Instant, NodeId, Status};
 
@@ -160,7 +161,7 @@ impl EventLog {
             Event::NotAdmitted { why } => {
                 warn!(target: log::EVENTS, %node, why, "this node does not serve")
             }
-            Event::Decision { what, .. } if what == diskeyval_proto::internal::FORGETS_CLUSTER => {
+            Event::Decision { what, decision, .. } if **decision == Decision::ForgetsCluster => {
                 warn!(target: log::EVENTS, %node, "this node {what}")
             }
             Event::Decision { what, .. } => {
@@ -187,7 +188,7 @@ fn is_orderly_change(event: &Event) -> bool {
         return matches!(why, CloseReason::Starting | CloseReason::Stopping | CloseReason::Removed);
     }
     match event {
-        Event::Decision { what, .. } => !what.starts_with(diskeyval_proto::internal::STEPS_DOWN),
+        Event::Decision { decision, .. } => !matches!(**decision, Decision::StepsDown(_)),
         _ => matches!(event, Event::LinkUp { .. }),
     }
 }

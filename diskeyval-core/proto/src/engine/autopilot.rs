@@ -9,7 +9,6 @@ mod members;
 mod obstacles;
 
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -21,14 +20,14 @@ use crate::config::{Discovery, SILENT_GRACE_FACTOR, Settings};
 use crate::engine::observer::Observer;
 use crate::engine::own::Phase;
 use crate::engine::parts::{Belonging, Facts, Parts};
-use crate::fleet::founding::{FORGETS_CLUSTER, Founding};
+use crate::fleet::founding::Founding;
 use crate::fleet::handover::{CatchUps, Notice};
 use crate::fleet::ranking::Profile;
 use crate::fleet::replicas::{Introduction, Pace, Placement};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::Service;
-use crate::types::{Address, Instant, NodeId, Seat, StorageKind, is_machine, is_zone};
+use crate::types::{Address, Decision, Instant, NodeId, Seat, StorageKind, is_machine, is_zone};
 pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 pub(super) use obstacles::KNEW_A_CLUSTER;
@@ -173,8 +172,7 @@ impl Autopilot {
         replicas.may_found = own.is_none() && !node.admission.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
             (Some(own), Some((member, other))) if own != *other => {
-                let decision =
-                    format!("gives up its bootstrap, since {member} belongs to a cluster");
+                let decision = Decision::GivesUpBootstrap(member.clone());
                 node.raft.drop_bootstrap();
                 node.transport.forget_founding();
                 node.report_decision(decision);
@@ -184,11 +182,8 @@ impl Autopilot {
                 else {
                     return;
                 };
-                let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
-                node.report_decision(format!(
-                    "bootstraps a cluster with the voters {}",
-                    names.join(", ")
-                ));
+                let ids = voters.iter().map(|seat| seat.id.clone()).collect();
+                node.report_decision(Decision::Bootstraps(ids));
                 node.raft.bootstrap(voters);
                 if let Some(replicas) = node.transport.discovery_mut() {
                     replicas.may_found = false;
@@ -217,7 +212,7 @@ impl Autopilot {
         };
         if may_forget {
             if replicas.forget_vanished_cluster(node.now) {
-                node.report_decision(FORGETS_CLUSTER.into());
+                node.report_decision(Decision::ForgetsCluster);
             }
         } else if node.raft.log().genesis().is_none() {
             if is(Mutant::DirectoryForgetsCluster) {

@@ -34,8 +34,8 @@ use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::{ClientMessage, SurveyMessage};
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat, Status,
-    Term, Timer, is_successor,
+    Address, CloseReason, ClusterId, ConnId, Deadline, Decision, Instant, MAX_LEARNERS, NodeId,
+    Seat, Status, Term, Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Mode, NodeParts, Subscription};
@@ -385,9 +385,7 @@ impl Observer {
         {
             node.requests.begin_observing(feed.uplink.route());
             *unknown_writes_before = Some(node.requests.metrics.writes_unknown);
-            node.report_decision(
-                "serves through a member, since the cluster has no place for it".into(),
-            );
+            node.report_decision(Decision::Observes);
         }
         if self.uplink().is_some()
             && let Some((feed, mut subscriber)) = self.subscription(node)

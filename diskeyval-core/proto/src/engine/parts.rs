@@ -3,16 +3,16 @@
 mod belonging;
 
 use alloc::collections::VecDeque;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 
 use crate::engine::own::{Admission, EngineSettings, Own, Phase};
 use crate::engine::state::State;
-use crate::io::{Effect, Event};
+use crate::io::Effect;
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
-use crate::types::{Configuration, Instant, Membership};
+use crate::types::{Configuration, Decision, Instant, Membership};
 pub(super) use belonging::{Belonging, InLog};
 
 /// How many of the latest decisions the status shows.
@@ -111,12 +111,12 @@ impl Parts<'_> {
     }
 
     /// Reports a decision to the program, and keeps it for the status.
-    pub(super) fn report_decision(&mut self, what: String) {
+    pub(super) fn report_decision(&mut self, decision: Decision) {
         if self.decisions.len() == MAX_DECISIONS {
             self.decisions.pop_front();
         }
-        self.decisions.push_back(what.clone());
-        self.effects.push_back(Effect::Event(Event::Decision { what }));
+        self.decisions.push_back(decision.to_string());
+        self.effects.push_back(Effect::Event(decision.into()));
     }
 }
 

@@ -40,11 +40,6 @@ use crate::types::{Address, Instant, NodeId, Seat};
 /// forgets that cluster. DNS answers are cached for the same time.
 const FORGET_AFTER: Duration = Duration::from_secs(30);
 
-/// The decision to forget a cluster that has vanished. The data of that cluster is lost, so the log
-/// warns.
-pub const FORGETS_CLUSTER: &str =
-    "forgets the cluster that it has met, since no replica belongs to it any more";
-
 impl Replicas {
     /// Forgets the cluster that an empty memory-only replica has met, once its data is gone.
     /// Returns `true` at that moment.

@@ -46,7 +46,7 @@ use core::time::Duration;
 use super::ranking::{Health, Observed, Roles, has_majority, is_among};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
-use crate::types::Instant;
+use crate::types::{Instant, Stop};
 pub(crate) use progress::{CatchUps, ProgressSample};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
@@ -151,13 +151,13 @@ impl Voters {
     }
 }
 
-/// What a node that ends does next. The texts describe the decision for the log.
+/// What a node that ends does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Send the notice to the members.
     Notify,
     /// Stop the node.
-    Stop(&'static str),
+    Stop(Stop),
 }
 
 /// Measures the time without a successor.
@@ -267,11 +267,11 @@ impl Handover {
             None if situation.is_busy => None,
             Some(notice) if notice.is_overdue == is_overdue => {
                 if situation.is_free {
-                    Some(Step::Stop("stops, since no other member counts on it"))
+                    Some(Step::Stop(Stop::NotNeeded))
                 } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
-                    Some(Step::Stop("stops as a member, since it has no successor"))
+                    Some(Step::Stop(Stop::NoSuccessor))
                 } else if quiet >= self.timeout {
-                    Some(Step::Stop("stops as a member, since it was not replaced in time"))
+                    Some(Step::Stop(Stop::Overdue))
                 } else {
                     None
                 }

@@ -34,7 +34,7 @@ use core::time::Duration;
 use super::handover::Departure;
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
-use crate::types::{Address, MAX_LEARNERS, Member, MemberChange, NodeId};
+use crate::types::{Address, Decision, MAX_LEARNERS, Member, MemberChange, NodeId};
 
 /// What the leader sees of a member, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -123,16 +123,17 @@ pub(crate) struct Choice {
     pub(crate) change: MemberChange,
     /// The voters that stay as learners.
     pub(crate) demoted: Vec<NodeId>,
-    /// The decision in words.
-    pub(crate) decision: String,
+    pub(crate) decision: Decision,
 }
 
 impl Choice {
-    fn new(change: MemberChange, decision: String) -> Choice {
-        Choice { change, demoted: Vec::new(), decision }
+    fn removal(learner: &Observed, what: String) -> Choice {
+        let change = MemberChange::Remove { node: learner.id.clone() };
+        Choice { change, demoted: Vec::new(), decision: Decision::ChangesMembers(what) }
     }
 
-    fn of_voters(voters: &[&Observed], demoted: Vec<NodeId>, decision: String) -> Choice {
+    fn of_voters(voters: &[&Observed], demoted: Vec<NodeId>, what: String) -> Choice {
+        let decision = Decision::ChangesMembers(what);
         let members =
             voters.iter().map(|voter| Member { node: voter.id.clone(), address: None }).collect();
         Choice { change: MemberChange::Reconfigure { members }, demoted, decision }
@@ -314,7 +315,7 @@ impl Roles {
         };
         let learner = self.learners().find(goes)?;
         let decision = format!("removes the learner {}", learner.describe_removal());
-        Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
+        Some(Choice::removal(learner, decision))
     }
 
     /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value
@@ -435,10 +436,11 @@ impl Roles {
     fn admit(&self) -> Option<Choice> {
         let Newcomer { id, address, .. } = self.best_newcomer()?;
         let member = Member { node: id.clone(), address: Some(address.clone()) };
-        Some(Choice::new(
-            MemberChange::AddLearner { member },
-            format!("admits {id} at {address} as a learner"),
-        ))
+        Some(Choice {
+            change: MemberChange::AddLearner { member },
+            demoted: Vec::new(),
+            decision: Decision::Admits(id.clone(), address.clone()),
+        })
     }
 
     /// Returns the removal of the worst learner, if a newcomer needs its slot (change 4).
@@ -470,7 +472,7 @@ impl Roles {
             (wanted, "it goes on as an observer")
         };
         let decision = format!("removes the learner {} ({why}) to admit {}", worst.id, next.id);
-        Some(Choice::new(MemberChange::Remove { node: worst.id.clone() }, decision))
+        Some(Choice::removal(worst, decision))
     }
 
     /// Describes the problems that the leader cannot repair.

@@ -49,7 +49,7 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::types::{
     CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RaftRole,
-    Term, Timer,
+    StepDown, Term, Timer,
 };
 
 use candidate::Candidate;
@@ -71,8 +71,6 @@ pub(crate) use progress::{Progress, Replication};
 pub(crate) use repair::reset_permission::is_reset_permission;
 pub(crate) use requester::Requester;
 pub(crate) use snapshot::{Base, ReceiverProgress, SnapshotMessage};
-pub use step_down::STEPS_DOWN;
-pub(crate) use step_down::StepDown;
 
 /// The consensus part of one node.
 #[derive(Clone, Debug, Hash)]

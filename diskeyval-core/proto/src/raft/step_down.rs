@@ -1,26 +1,9 @@
 //! When a leader steps down by its own decision, so that another voter can lead.
 
-use core::fmt;
-use core::time::Duration;
-
 use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::{Raft, Role, Transition};
-use crate::types::{Instant, millis};
-
-/// The beginning of each text of a `StepDown`.
-pub const STEPS_DOWN: &str = "steps down as leader";
-
-/// Why a leader has stepped down. The times are its patience (the adaptive election timeout).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum StepDown {
-    /// No majority has answered (`leader/check_quorum.rs`).
-    QuorumLost(Duration),
-    /// The followers answer, but store nothing (`repair/room.rs`).
-    Stuck,
-    /// Its own disk has finished nothing.
-    DiskStalled(Duration),
-}
+use crate::types::{Instant, StepDown};
 
 impl Common {
     /// Returns when a leader gives up on its busy disk. The only voter never does: no other node
@@ -55,26 +38,5 @@ impl Raft {
         common.record_lost_term();
         self.transition(Transition::Follow(self.common.term(), None));
         Some(why)
-    }
-}
-
-impl fmt::Display for StepDown {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{STEPS_DOWN}, since ")?;
-        match *self {
-            StepDown::QuorumLost(time) => {
-                write!(
-                    f,
-                    "it has had no contact with a majority of the voters for {} ms",
-                    millis(time)
-                )
-            }
-            StepDown::Stuck => f.write_str(
-                "the other voters answer, but store none of its entries: check their disks",
-            ),
-            StepDown::DiskStalled(time) => {
-                write!(f, "its disk has finished nothing for {} ms: check the disk", millis(time))
-            }
-        }
     }
 }

@@ -299,7 +299,7 @@ impl FlightRecorder {
             Event::Admitted => Note::Event("is admitted".into()),
             Event::Removed => Note::Event("is removed".into()),
             Event::NotAdmitted { why } => Note::Event(format!("is not admitted: {why}")),
-            Event::Decision { what } => Note::Event(what.clone()),
+            Event::Decision { what, .. } => Note::Event(what.clone()),
             Event::Obstacle { why } => Note::Event(format!("is hindered: {why}")),
             Event::Change(_)
             | Event::Leader { .. }

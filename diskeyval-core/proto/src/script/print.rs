@@ -116,7 +116,7 @@ pub(super) fn event(event: &Event) -> Option<String> {
         Event::QuotaRaised { used, default, quota } => {
             Some(format!("has {used} bytes, and raises its quota from {default} to {quota}"))
         }
-        Event::Decision { what } => Some(what.clone()),
+        Event::Decision { what, .. } => Some(what.clone()),
         Event::Obstacle { why } => Some(format!("is hindered: {why}")),
         Event::Removed => Some("is removed".into()),
         Event::Admitted => Some("is admitted".into()),

@@ -85,16 +85,14 @@ impl Pressure {
     }
 
     /// Checks that a leader that gave up its quorum too early waits longer the next time.
-    /// `decision` is any that a node has reported.
     pub(crate) fn check_patience(
         &mut self,
         node: usize,
         now: Instant,
-        decision: &str,
+        waited: Duration,
         timeout: Duration,
     ) -> Checked {
-        if !decision.ends_with(&format!("a majority of the voters for {} ms", timeout.as_millis()))
-        {
+        if waited.as_millis() != timeout.as_millis() {
             return Ok(());
         }
         match self.nodes[node].gave_up_at.replace(now) {

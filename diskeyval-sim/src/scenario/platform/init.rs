@@ -6,6 +6,7 @@ use core::time::Duration;
 use diskeyval_core::{
     Answer, Backup, BackupReader, Command, Error, Read, Refusal, Request, Ticket,
 };
+use diskeyval_proto::internal::Decision;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::schedule::steps::VOTERS;
@@ -87,14 +88,9 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     let (mut again_at, mut is_hit) = (platform.world.now + budget, false);
     let mut is_spared = platform.choices.chance(1, 2);
     platform.wait_by("I3", budget * 3, Duration::ZERO, "`init` starts a cluster", |platform| {
-        let founder = |decisions: &[(usize, String)]| {
-            decisions.iter().find(|(_, what)| what.starts_with("bootstraps")).map(|(by, _)| *by)
-        };
         let until = platform.world.now + MS * 250;
-        platform
-            .world
-            .run(until, |world| !is_spared && founder(&world.fleet.decisions).is_some())?;
-        if let Some(founder) = founder(&platform.world.fleet.decisions).filter(|_| !is_spared) {
+        platform.world.run(until, |world| !is_spared && world.founder().is_some())?;
+        if let Some(founder) = platform.world.founder().filter(|_| !is_spared) {
             (is_spared, is_hit) = (true, true);
             hit(platform, founder)?;
         }
@@ -176,15 +172,9 @@ fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
 /// Checks that the cluster is either empty and counts from 1, or has the backup and higher
 /// revisions than the former one.
 fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
-    let is_restored =
-        |call: &(usize, String)| call.1.starts_with("bootstraps a cluster from a backup");
-    let was_restored = platform.world.fleet.decisions.iter().any(is_restored);
-    let may_be_empty = platform
-        .world
-        .fleet
-        .decisions
-        .iter()
-        .any(|(_, what)| what.starts_with("bootstraps a cluster with"));
+    let decisions = || platform.world.fleet.decisions.iter().map(|(_, decision)| decision);
+    let was_restored = decisions().any(|decision| matches!(decision, Decision::Restores(_)));
+    let may_be_empty = decisions().any(|decision| matches!(decision, Decision::Bootstraps(_)));
     for replica in platform.world.running(0) {
         let node = platform.world.node_of(replica);
         let Some(Answer::Viewed(Ok(view))) =

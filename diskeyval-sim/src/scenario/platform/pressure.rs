@@ -5,6 +5,7 @@
 use core::time::Duration;
 
 use diskeyval_core::{MemberRole, Request};
+use diskeyval_proto::internal::Decision;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{KEYS_OF_A_BATCH, limits_of};
@@ -34,8 +35,6 @@ const FAILED_ELECTIONS: u64 = 3;
 /// counts for up to ten of those.
 const TIMEOUTS_OF_A_FAILURE: u32 = 10;
 const FAILING_TIMEOUTS: u32 = 40 - TIMEOUTS_OF_A_FAILURE;
-
-const YIELDS: &str = "gives up its leadership";
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let rush = Rush::of(platform.world.variants.extras.iter().copied());
@@ -78,7 +77,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let is_equal = Shortages::of(&platform.world.variants.extras, |_| false) == worst;
     let terms = platform.highest_term().saturating_sub(term);
     let has_yielded =
-        platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with(YIELDS));
+        platform.world.fleet.decisions.iter().any(|(_, what)| matches!(what, Decision::Yields(_)));
     if is_equal && !has_faults && !was_stuck {
         // Each voter that is drained may have to pass the leadership on.
         let leaders = platform.world.conduct.pressure.leaders_after(term);

@@ -4,7 +4,7 @@
 use core::time::Duration;
 
 use diskeyval_core::{MemberRole, Request};
-use diskeyval_proto::internal::SmallSort;
+use diskeyval_proto::internal::{Decision, SmallSort};
 
 use super::fleets::Rollout;
 use super::{
@@ -95,15 +95,12 @@ impl Platform<'_, '_> {
 
     /// Waits until a replica decides to found the cluster, and returns it.
     pub(super) fn founder(&mut self) -> Checked<usize> {
-        let find = |decisions: &[(usize, String)]| {
-            decisions.iter().find(|(_, what)| what.starts_with("bootstraps")).map(|(by, _)| *by)
-        };
         let limit = self.discovery.patience() * 3 + SECOND * 5;
         self.wait(limit, Duration::ZERO, "a replica bootstraps the cluster", |platform| {
             let until = platform.world.now + SECOND;
-            Ok(platform.world.run(until, |world| find(&world.fleet.decisions).is_some())?)
+            Ok(platform.world.run(until, |world| world.founder().is_some())?)
         })?;
-        Ok(find(&self.world.fleet.decisions).expect("it has waited for that"))
+        Ok(self.world.founder().expect("it has waited for that"))
     }
 
     /// Runs up to the moment at which the leader decides to admit a replica, and returns that
@@ -112,12 +109,14 @@ impl Platform<'_, '_> {
         let (decided, until) = (self.world.fleet.decisions.len(), self.world.now + SECOND * 5);
         let admitted = |world: &World<'_>| {
             let mut decisions = world.fleet.decisions[decided..].iter();
-            let id =
-                decisions.find_map(|(_, what)| what.strip_prefix("admits ")?.split(' ').next())?;
+            let id = decisions.find_map(|(_, what)| match what {
+                Decision::Admits(id, _) => Some(id),
+                _ => None,
+            })?;
             world
                 .running(0)
                 .into_iter()
-                .find(|replica| world.id(world.node_of(*replica)).as_str() == id)
+                .find(|replica| world.id(world.node_of(*replica)).as_str() == id.as_str())
         };
         self.world.run(until, |world| admitted(world).is_some())?;
         admitted(self.world).ok_or_else(|| self.stuck("a replica gets a free place"))

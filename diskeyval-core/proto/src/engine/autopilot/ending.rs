@@ -25,7 +25,7 @@ use crate::fleet::handover::{
 use crate::io::Answer;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
-use crate::types::{Asker, Membership, NodeId, Seat};
+use crate::types::{Asker, Decision, Membership, NodeId, Seat};
 
 /// How long a node waits for its removal while no successor makes progress, unless its discovery
 /// sets another time.
@@ -336,7 +336,7 @@ impl Autopilot {
                     }
                 }
                 Step::Stop(why) => {
-                    node.report_decision(why.into());
+                    node.report_decision(Decision::Stops(why));
                     return true;
                 }
             }

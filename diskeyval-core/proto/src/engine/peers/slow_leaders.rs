@@ -45,7 +45,7 @@ use crate::engine::parts::{Facts, Parts};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Urgency};
-use crate::types::{Configuration, Instant, NodeId, Term};
+use crate::types::{Configuration, Decision, Instant, NodeId, SlowRoundTrip, Term};
 use round_trips::{BACK_OFF_PERIOD, RoundTrips};
 use snapshot_transfers::SnapshotTransfers;
 
@@ -222,7 +222,7 @@ impl SlowLeaders {
     /// stepping down.
     fn yield_leadership(&mut self, node: &mut Parts<'_>, complaint: Complaint) {
         if self.replacement == Replacement::NotBegun {
-            node.report_decision(format!("gives up its leadership: {}", describe(complaint)));
+            node.report_decision(Decision::Yields(complaint.round_trip_ms));
             let complaining_voters: Vec<&NodeId> = self.complaints.keys().collect();
             node.raft.transfer_leadership_to_best_of(&complaining_voters);
             self.replacement =
@@ -263,18 +263,10 @@ impl SlowLeaders {
         if node.now.since(*received_at) >= max_age || !node.raft.configuration().has_member(slow) {
             return None;
         }
-        let why = describe(*complaint);
+        let why = SlowRoundTrip(complaint.round_trip_ms);
         let description = format!(
             "{slow} {what}: {why}; check the network, the CPU limit and the load of its machine"
         );
         Some((slow.clone(), description))
     }
-}
-
-/// Returns the reason for a complaint, in words for an operator.
-fn describe(complaint: Complaint) -> String {
-    format!(
-        "a round trip to it took {} ms, over four times as long as among the other voters",
-        complaint.round_trip_ms
-    )
 }

@@ -22,7 +22,9 @@ use crate::kv::Backup;
 use crate::mutants::{Mutant, is};
 use crate::requests::PendingRequests;
 use crate::transport::{PeerState, Service, Transport};
-use crate::types::{Asker, Doubt, Error, Instant, NodeId, Refusal, Standing, is_successor};
+use crate::types::{
+    Asker, Decision, Doubt, Error, Instant, NodeId, Refusal, Standing, is_successor,
+};
 
 /// The most calls that wait at one node.
 const MAX_CALLS: usize = 16;
@@ -275,10 +277,7 @@ impl Engine {
         if let Some(Call { asker, backup: Some(backup), deadline, .. }) =
             restoring.map(|place| self.inits.calls.remove(place))
         {
-            parts!(self).report_decision(format!(
-                "bootstraps a cluster from a backup of revision {}",
-                backup.revision()
-            ));
+            parts!(self).report_decision(Decision::Restores(backup.revision()));
             self.restore(asker, *backup, 0, deadline);
         }
     }

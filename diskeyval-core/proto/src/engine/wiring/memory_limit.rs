@@ -19,7 +19,8 @@ use crate::config::Limits;
 use crate::config::MIN_MEMORY;
 use crate::engine::Engine;
 use crate::engine::state::memory::ProcessLimit;
-use crate::io::{Effect, Event};
+use crate::io::Effect;
+use crate::types::Decision;
 
 impl Engine {
     /// Returns `false` if `memoryBytes` follows the limit of the process.
@@ -44,9 +45,7 @@ impl Engine {
         self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         self.settings.limits = Limits { log_bytes: self.settings.limits.log_bytes, ..fitted };
         self.fit_log_limit();
-        let what =
-            format!("fits its limits to the {} MiB of memory that it may use now", bytes >> 20);
-        self.effects.push_back(Effect::Event(Event::Decision { what }));
+        self.effects.push_back(Effect::Event(Decision::FitsLimits(bytes).into()));
     }
 
     /// Moves the limit of the log towards its share of the memory (rule 3), and passes the limits

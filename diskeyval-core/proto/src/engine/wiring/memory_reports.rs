@@ -5,8 +5,8 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::engine::Engine;
-use crate::io::{Effect, Event};
-use crate::types::MemoryUsage;
+use crate::io::Effect;
+use crate::types::{Decision, MemoryUsage};
 
 impl Engine {
     /// Returns the memory that the node may use, if that is known.
@@ -37,15 +37,14 @@ impl Engine {
         let is_short = usage.available_bytes < min_available;
         state.quota.lower_to(is_short.then(|| state.kv.bytes()), &mut self.transport);
         state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
-        let what = match (was_lowered, state.quota.lowered()) {
-            (false, Some(quota)) => format!(
-                "lowers its quota to {quota} bytes, since only {} bytes of memory are left",
-                usage.available_bytes
-            ),
-            (true, None) => "has memory again, and restores its quota".into(),
+        let decision = match (was_lowered, state.quota.lowered()) {
+            (false, Some(quota)) => {
+                Decision::LowersQuota { quota, available: usage.available_bytes }
+            }
+            (true, None) => Decision::RestoresQuota,
             _ => return,
         };
-        self.effects.push_back(Effect::Event(Event::Decision { what }));
+        self.effects.push_back(Effect::Event(decision.into()));
     }
 
     /// Returns a description of the problem, while memory is short.

@@ -21,7 +21,8 @@ use crate::requests::PendingRequests;
 use crate::snapshot::Snapshots;
 use crate::store::{Opening, Origin};
 use crate::types::{
-    CloseReason, ClusterId, Damage, Fault, Incarnation, Refusal, StorageFault, StorageKind,
+    CloseReason, ClusterId, Damage, Decision, Fault, Incarnation, Refusal, StorageFault,
+    StorageKind,
 };
 
 impl Engine {
@@ -62,10 +63,7 @@ impl Engine {
             return self.restart_damaged(Opening::reset);
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
-        parts!(self).report_decision(
-            "sets its data aside, since its cluster is gone and the name leads to a recovered one"
-                .into(),
-        );
+        parts!(self).report_decision(Decision::SetsDataAside);
         self.observer.leave_observed_cluster(parts!(self));
         self.snapshots
             .close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);

@@ -1,4 +1,5 @@
 use super::*;
+use alloc::string::ToString;
 
 const PROVEN: Duration = Duration::from_secs(10);
 
@@ -73,7 +74,7 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
 
 pub(in crate::fleet) fn check(cases: &[(&str, &str)]) {
     for (members, decision) in cases {
-        let chosen = roles(members).next_change().map(|choice| choice.decision);
+        let chosen = roles(members).next_change().map(|choice| choice.decision.to_string());
         assert_eq!(chosen.unwrap_or_default(), *decision, "{members}");
     }
 }
@@ -134,7 +135,10 @@ fn a_new_leader_waits_for_the_answers_of_all_successors() {
 #[test]
 fn an_unfit_voter_stays_as_a_learner_and_a_silent_one_goes_first() {
     let choice = roles("A B C# d").next_change().expect("d is ready");
-    assert_eq!(choice.decision, "replaces the voter C (its disk is full, or stores nothing) by d");
+    assert_eq!(
+        choice.decision.to_string(),
+        "replaces the voter C (its disk is full, or stores nothing) by d"
+    );
     assert_eq!(choice.demoted, [NodeId::new("C").expect("a letter")]);
     check(&[
         ("A B C#", ""),
@@ -173,7 +177,7 @@ fn a_lasting_replica_takes_a_temporary_vote_once_it_has_caught_up() {
     let choice = Roles { is_calm: false, ..roles("A1 B2% C3 d1*") }
         .next_change()
         .expect("it waits for no calm");
-    assert_eq!(choice.decision, "moves the vote of B to d, whose directory lasts");
+    assert_eq!(choice.decision.to_string(), "moves the vote of B to d, whose directory lasts");
     check(&[
         ("A B% C d~", ""),
         ("A B% C d%", ""),
