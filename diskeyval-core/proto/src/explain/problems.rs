@@ -13,7 +13,7 @@ use super::words::and;
 use super::{Explanation, Finding, explain, quota};
 use crate::small::SmallSort;
 use crate::types::{
-    Hosts, MemberRole, MemberStatus, NodeId, RaftRole, SlowDisks, Standing, Status, is_successor,
+    Hosts, MemberRole, MemberStatus, NodeId, RaftRole, Standing, Status, is_successor,
 };
 
 /// Something that an operator should look into.
@@ -97,7 +97,7 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     // discovery does not need.
     let waits = status.discovery.is_some() && matches!(status.standing, Standing::Waiting(_));
     for finding in explain(slice::from_ref(status)).findings {
-        match classify(&finding) {
+        match classify(status, &finding) {
             None => {}
             Some(_)
                 if waits
@@ -162,7 +162,7 @@ fn unfinished_rotation(status: &Status) -> Option<Problem> {
 }
 
 /// Returns the kind and the subject of a finding that is a problem.
-fn classify(finding: &Finding) -> Option<(ProblemKind, &str)> {
+fn classify<'f>(status: &Status, finding: &'f Finding) -> Option<(ProblemKind, &'f str)> {
     Some(match finding {
         Finding::NothingKnown | Finding::Led { .. } | Finding::Fine { .. } => return None,
         // Under load, a log is always a little ahead of another. The leader knows which members do
@@ -192,7 +192,7 @@ fn classify(finding: &Finding) -> Option<(ProblemKind, &str)> {
         | Finding::Silent { node, .. }
         | Finding::PutBack { node }
         | Finding::EmptySeat { node } => (ProblemKind::MemberDown, node.as_str()),
-        Finding::Trouble { node, trouble } if SlowDisks::is_trouble(trouble) => {
+        Finding::Trouble { node, trouble } if status.latencies.slow.is_cause_of(trouble) => {
             (ProblemKind::SlowDisk, node.as_str())
         }
         Finding::Trouble { .. } => (ProblemKind::Machine, ""),
@@ -307,9 +307,7 @@ pub fn tolerated_failures(status: &Status) -> Option<usize> {
     let slow = &status.latencies.slow;
     let works = |seen: &MemberStatus| {
         let is_slow = match seen.node_id == status.node_id {
-            true => {
-                slow.fsync.is_some() || status.trouble.as_deref().is_some_and(SlowDisks::is_trouble)
-            }
+            true => slow.fsync.is_some(),
             false => slow.peers.iter().any(|(peer, _)| *peer == seen.node_id),
         };
         let is_silent = seen.heard.is_some_and(|span| span >= super::LONG);

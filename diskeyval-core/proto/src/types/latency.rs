@@ -116,8 +116,6 @@ pub(crate) struct SlowDisks {
     pub(crate) peers: Vec<(NodeId, Duration)>,
 }
 
-const SLOW_FSYNC: &str = "an fsync takes";
-
 /// A longer election timeout is no remedy for an fsync that takes this long.
 const HUNG: Duration = Duration::from_secs(5);
 
@@ -131,12 +129,12 @@ impl SlowDisks {
                 format!("too long for the election timeout: {}", slow_disk_remedy(fsync, timeout))
             }
         };
-        Some(format!("{SLOW_FSYNC} {} ms on the disk of this node, {verdict}", millis(fsync)))
+        Some(format!("an fsync takes {} ms on the disk of this node, {verdict}", millis(fsync)))
     }
 
-    /// Returns `true` if this [`trouble`](super::Status::trouble) is about a slow or hung disk.
-    pub(crate) fn is_trouble(trouble: &str) -> bool {
-        trouble.starts_with(SLOW_FSYNC)
+    /// Returns `true` if a [`trouble`](super::Status::trouble) of the same status was made of this.
+    pub(crate) fn is_cause_of(&self, trouble: &str) -> bool {
+        self.trouble().is_some_and(|own| own == trouble)
     }
 }
 

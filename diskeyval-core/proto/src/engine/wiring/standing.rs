@@ -148,7 +148,8 @@ fn own_trouble(engine: &Engine, slow_disks: &SlowDisks) -> Option<String> {
 fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
     // A client, and so an observer, gets this list as the trouble of its node.
     let reported = reported.and_then(|status| {
-        let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
+        let trouble =
+            status.trouble.filter(|trouble| !status.latencies.slow.is_cause_of(trouble))?;
         Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
     });
     let facts = engine.facts();
