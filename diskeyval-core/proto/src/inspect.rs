@@ -130,7 +130,8 @@ pub struct Word {
 
 /// The content of a message, as far as the invariants need it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The names are those of the protocol; `docs/internals/protocol.md` explains them.
+// The names are those of the protocol; `docs/internals/protocol.md` explains them.
+#[allow(missing_docs)]
 pub enum Claim {
     /// A request for a vote, or for a pre-vote (`pre`).
     VoteRequest { term: Term, pre: bool, last: EntryId, handed_over: bool },

@@ -86,7 +86,9 @@ pub fn has_no_limit(scan: &crate::Scan) -> bool {
 /// Defines a trait, and implements it for one type. In a body, the name of a method means the
 /// private method of that type.
 macro_rules! extend {
-    ($trait:ident for $type:ty { $(fn $name:ident$(<$life:lifetime>)?($($inputs:tt)*) $(-> $output:ty)? $body:block)* }) => {
+    ($trait:ident for $type:ty {
+        $(fn $name:ident$(<$life:lifetime>)?($($inputs:tt)*) $(-> $output:ty)? $body:block)*
+    }) => {
         pub trait $trait {
             $(fn $name$(<$life>)?($($inputs)*) $(-> $output)?;)*
         }
@@ -107,13 +109,17 @@ extend!(AnswerExt for Answer {
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
-    fn linked(self, link: ChainLink) -> Batch { self.with_placeholder(Placeholder::Predecessor(link)) }
+    fn linked(self, link: ChainLink) -> Batch {
+        self.with_placeholder(Placeholder::Predecessor(link))
+    }
 });
 
 extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
     fn holds_lock(&self) -> bool { self.holds_lock }
-    fn advised_pause(&self) -> core::time::Duration { core::time::Duration::from_millis(self.pause_ms.into()) }
+    fn advised_pause(&self) -> core::time::Duration {
+        core::time::Duration::from_millis(self.pause_ms.into())
+    }
 });
 
 extend!(ClientSettingsExt for ClientSettings {
@@ -173,7 +179,9 @@ extend!(OpExt for Op {
     fn key(&self) -> &Bytes { &self.key }
     fn action(&self) -> &Action { &self.action }
     fn condition(&self) -> Option<&Condition> { self.condition.as_ref() }
-    fn into_parts(self) -> (Bytes, Action, Option<Condition>) { (self.key, self.action, self.condition) }
+    fn into_parts(self) -> (Bytes, Action, Option<Condition>) {
+        (self.key, self.action, self.condition)
+    }
 });
 
 extend!(PositionExt for Position {
@@ -185,7 +193,9 @@ extend!(RecovererExt for crate::offline::Recoverer {
 });
 
 extend!(RedisExt for Redis {
-    fn check_password(&self, address: &Address, ip: IpAddr) -> Result<(), ConfigError> { self.check_password(address, ip) }
+    fn check_password(&self, address: &Address, ip: IpAddr) -> Result<(), ConfigError> {
+        self.check_password(address, ip)
+    }
 });
 
 extend!(RequestExt for Request {
@@ -198,15 +208,23 @@ extend!(RequestExt for Request {
 extend!(ScanExt for crate::Scan {
     fn is_descending(&self) -> bool { self.reversed }
     fn has_values(&self) -> bool { !self.keys_only }
-    fn own_limit(&self) -> Option<usize> { (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit) }
-    fn is_first_page_of_pairs(&self) -> bool { !self.count_only && self.view().is_none() && self.page_at_node().is_none() }
+    fn own_limit(&self) -> Option<usize> {
+        (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit)
+    }
+    fn is_first_page_of_pairs(&self) -> bool {
+        !self.count_only && self.view().is_none() && self.page_at_node().is_none()
+    }
 });
 
 extend!(SettingsExt for Settings {
     fn follow_memory_limit(&mut self, given: &Limits) { self.follow_memory_limit(given) }
     fn apply_later(&mut self) { self.applies_later = true }
-    fn set_listener(&mut self, bound: core::net::SocketAddr, advertised: Option<crate::Address>) { self.listener = Some((bound, advertised)) }
-    fn listener(&self) -> Option<&(core::net::SocketAddr, Option<crate::Address>)> { self.listener.as_ref() }
+    fn set_listener(&mut self, bound: core::net::SocketAddr, advertised: Option<crate::Address>) {
+        self.listener = Some((bound, advertised))
+    }
+    fn listener(&self) -> Option<&(core::net::SocketAddr, Option<crate::Address>)> {
+        self.listener.as_ref()
+    }
     fn discovery(&self) -> Option<&crate::Discovery> { self.discovery.as_ref() }
     fn set_joins(&mut self) { self.joins = true }
     fn set_simulated_version(&mut self) { self.version = crate::types::ProgramVersion::SIMULATED }
@@ -232,15 +250,25 @@ extend!(UpdateExt for Update {
 });
 
 extend!(ViewExt for View {
-    fn with_updates(&self, updates: &[Update], position: crate::Position) -> View { self.with_updates(updates, position) }
+    fn with_updates(&self, updates: &[Update], position: crate::Position) -> View {
+        self.with_updates(updates, position)
+    }
     fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
-    fn prefetch_expiries<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch_expiries(keys) }
+    fn prefetch_expiries<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+        self.prefetch_expiries(keys)
+    }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
-    fn is_absent_since(&self, key: &[u8], revision: u64) -> bool { self.is_absent_since(key, revision) }
+    fn is_absent_since(&self, key: &[u8], revision: u64) -> bool {
+        self.is_absent_since(key, revision)
+    }
     fn knows_deletions_since(&self, revision: u64) -> bool { self.knows_deletions_since(revision) }
-    fn has_no_deletions(&self, after: u64, until: u64) -> bool { self.has_no_deletions(after, until) }
-    fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> { self.count_deletions(keys, since) }
+    fn has_no_deletions(&self, after: u64, until: u64) -> bool {
+        self.has_no_deletions(after, until)
+    }
+    fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
+        self.count_deletions(keys, since)
+    }
     fn count(&self, range: &KeyRange) -> usize { self.count(range) }
     fn count_expiring(&self, range: &KeyRange) -> usize { self.count_expiring(range) }
     fn nth(&self, range: &KeyRange, place: usize) -> Option<Bytes> { self.nth(range, place) }

@@ -63,7 +63,10 @@ impl EventLog {
         for (revision, client, key) in status.activity().forced_releases.iter().rev() {
             if *revision > self.released_at {
                 self.released_at = *revision;
-                warn!(target: log::EVENTS, %node, revision, "the remote client {client} has taken a lock from its holder: {key}");
+                warn!(
+                    target: log::EVENTS, %node, revision,
+                    "the remote client {client} has taken a lock from its holder: {key}"
+                );
             }
         }
         self.problems.check(&self.node, status, now);
@@ -86,7 +89,10 @@ impl EventLog {
             Event::Change(_) => {}
             Event::Leader { leader, term } => match leader {
                 Some(leader) => {
-                    info!(target: log::EVENTS, %node, %leader, %term, host = host(leader), "there is a leader")
+                    info!(
+                        target: log::EVENTS, %node, %leader, %term, host = host(leader),
+                        "there is a leader"
+                    )
                 }
                 None => info!(target: log::EVENTS, %node, %term, "there is no leader"),
             },
@@ -105,58 +111,102 @@ impl EventLog {
             }
             Event::Unreachable { peer, why } => {
                 if self.unreachable.iter().any(|(other, last)| other == peer && last == why) {
-                    return debug!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is still out of reach");
+                    return debug!(
+                        target: log::EVENTS, %node, %peer, %why, host = host(peer),
+                        "a peer is still out of reach"
+                    );
                 }
                 self.unreachable.retain(|(other, _)| other != peer);
                 self.unreachable.push((peer.clone(), why.clone()));
                 if matches!(why, DialError::Tls(_) | DialError::Handshake(_)) {
-                    warn!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
+                    warn!(
+                        target: log::EVENTS, %node, %peer, %why, host = host(peer),
+                        "a peer is out of reach"
+                    );
                 } else {
-                    info!(target: log::EVENTS, %node, %peer, %why, host = host(peer), "a peer is out of reach");
+                    info!(
+                        target: log::EVENTS, %node, %peer, %why, host = host(peer),
+                        "a peer is out of reach"
+                    );
                 }
             }
             Event::Resync { revision } => {
                 info!(target: log::EVENTS, %node, revision, "the state was replaced by a snapshot")
             }
             Event::Rotten(damage) if damage.file == FileName::Superblock => {
-                warn!(target: log::EVENTS, %node, %damage, "a file is corrupted: it is written again from memory")
+                warn!(
+                    target: log::EVENTS, %node, %damage,
+                    "a file is corrupted: it is written again from memory"
+                )
             }
             Event::Rotten(damage) => {
-                warn!(target: log::EVENTS, %node, %damage, "a file is corrupted: it was quarantined, and is written again from memory")
+                warn!(
+                    target: log::EVENTS, %node, %damage,
+                    "a file is corrupted: it was quarantined, and is written again from memory"
+                )
             }
             Event::Damaged(damage) => {
-                error!(target: log::EVENTS, %node, %damage, "this node does not vote, replicate or serve, and keeps its files")
+                error!(
+                    target: log::EVENTS, %node, %damage,
+                    "this node does not vote, replicate or serve, and keeps its files"
+                )
             }
             Event::PeerDamaged { peer } => {
                 self.unreachable.retain(|(other, _)| other != peer);
-                warn!(target: log::EVENTS, %node, %peer, host = host(peer), "a file of a peer is corrupted, and the peer does not take part");
+                warn!(
+                    target: log::EVENTS, %node, %peer, host = host(peer),
+                    "a file of a peer is corrupted, and the peer does not take part"
+                );
             }
             Event::DiskFull { node: member, is_full } => match is_full {
                 true => {
-                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member is full, unless its log says that too many files are open")
+                    info!(
+                        target: log::EVENTS, %node, %member, host = host(member),
+                        "the disk of a member is full, unless its log says that too many files are \
+                         open"
+                    )
                 }
                 false => {
-                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member has room again")
+                    info!(
+                        target: log::EVENTS, %node, %member, host = host(member),
+                        "the disk of a member has room again"
+                    )
                 }
             },
             Event::BegunAnew { set_aside, under } => {
                 let under = format_args!("aside-{under:016x}-");
-                warn!(target: log::EVENTS, %node, files = set_aside, %under, "this node was reset: it has quarantined its files, and joins again");
+                warn!(
+                    target: log::EVENTS, %node, files = set_aside, %under,
+                    "this node was reset: it has quarantined its files, and joins again"
+                );
             }
             Event::QuotaRaised { used, default, quota, .. } => {
-                warn!(target: log::EVENTS, %node, used, default, quota, "the keys take more than the default quota, which was raised: a snapshot may not fit into memory, so give this node more memory, or delete keys");
+                warn!(
+                    target: log::EVENTS, %node, used, default, quota,
+                    "the keys take more than the default quota, which was raised: a snapshot may \
+                     not fit into memory, so give this node more memory, or delete keys"
+                );
             }
             Event::CertsRenewed => {
                 info!(target: log::EVENTS, %node, "certificates were renewed, and links move over")
             }
             Event::CertsRefused { why } => {
-                warn!(target: log::EVENTS, %node, why, "new certificates cannot be used, and the former ones stay in force");
+                warn!(
+                    target: log::EVENTS, %node, why,
+                    "new certificates cannot be used, and the former ones stay in force"
+                );
             }
             Event::CertExpires { whose, days_left } if *days_left < 1 => {
-                error!(target: log::EVENTS, %node, whose, days_left, "a certificate ends within a day, or has ended: renew it");
+                error!(
+                    target: log::EVENTS, %node, whose, days_left,
+                    "a certificate ends within a day, or has ended: renew it"
+                );
             }
             Event::CertExpires { whose, days_left } => {
-                warn!(target: log::EVENTS, %node, whose, days_left, "a certificate ends soon: renew it");
+                warn!(
+                    target: log::EVENTS, %node, whose, days_left,
+                    "a certificate ends soon: renew it"
+                );
             }
             Event::NotAdmitted { why } => {
                 warn!(target: log::EVENTS, %node, why, "this node does not serve")
@@ -174,7 +224,10 @@ impl EventLog {
                 info!(target: log::EVENTS, %node, "this node is admitted, and serves")
             }
             Event::Removed => {
-                warn!(target: log::EVENTS, %node, "this node was removed from its cluster, and serves no more")
+                warn!(
+                    target: log::EVENTS, %node,
+                    "this node was removed from its cluster, and serves no more"
+                )
             }
             _ => {}
         }

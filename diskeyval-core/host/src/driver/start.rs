@@ -174,7 +174,10 @@ fn log_start(config: &Config) {
             info!(target: log::START, %node, "this node keeps its data in {}", dir.display());
         }
         None => {
-            info!(target: log::START, %node, "this node has no directory: its data is in memory only, and lost when it stops")
+            info!(
+                target: log::START, %node,
+                "this node has no directory: its data is in memory only, and lost when it stops"
+            )
         }
     }
     if let Some(Secret::File(file)) = &config.secret

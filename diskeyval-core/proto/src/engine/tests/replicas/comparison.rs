@@ -24,16 +24,17 @@ macro_rules! fields {
 
 fn facts_of_status(status: &Status, revision: u64) -> Facts {
     let mut facts = Vec::from(fields!(status, Status {
-        cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, memory, log_limit,
-        level, state_hash, trouble, keys_incomplete, sick_members, certificates, redis_certificates,
-        client_certificates;
-        own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery, latencies, revision_ages, history_after, callers,
-        observers, activity
+        cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied,
+        keys, state_bytes, memory, log_limit, level, state_hash, trouble, keys_incomplete,
+        sick_members, certificates, redis_certificates, client_certificates;
+        own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery,
+        latencies, revision_ages, history_after, callers, observers, activity
     }));
     for member in status.members.iter().filter(|member| member.part != MemberRole::Stranger) {
         facts.extend(fields!(member, MemberStatus {
-            node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
-            host_name, machine, secrets, has_lost_entries; own round_trip
+            node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard,
+            version, lag, snapshot_bytes, zone, host_name, machine, secrets, has_lost_entries; own
+            round_trip
         }));
     }
     assert!(
