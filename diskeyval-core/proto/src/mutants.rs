@@ -542,7 +542,8 @@ pub(crate) fn is(mutant: Mutant) -> bool {
 #[macro_export]
 macro_rules! mutate {
     ($value:ident, $($mutant:ident => $wrong:expr),+) => {
-        $(let $value = $crate::mutants::mutated($value, $crate::mutants::Mutant::$mutant, || $wrong);)+
+        $(let $value =
+            $crate::mutants::mutated($value, $crate::mutants::Mutant::$mutant, || $wrong);)+
     };
 }
 pub use mutate;

@@ -14,7 +14,10 @@ use crate::config::{
 use crate::types::{Address, ID_OF_ALONE, NodeId, is_zone};
 
 macro_rules! options {
-    (|$config:ident, $text:ident| $($group:literal { $($form:literal: $help:literal => $set:expr;)* })*) => {
+    (
+        |$config:ident, $text:ident|
+        $($group:literal { $($form:literal: $help:literal => $set:expr;)* })*
+    ) => {
         &[$(($group, &[$(NodeOption {
             form: $form,
             help: $help,

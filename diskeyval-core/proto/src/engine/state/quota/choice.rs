@@ -14,11 +14,11 @@
 //! (`admission.rs`). A restart must not raise the quota for that. With a first candidate of 800
 //! MiB, and so a reserve of 100 MiB:
 //!
-//! | Keys and values, without locks | Directory created by     | Choice                                                |
-//! |--------------------------------|--------------------------|-------------------------------------------------------|
-//! | 850 MiB                        | a release with quotas    | 800 MiB: the store was full, and has used its reserve |
-//! | 850 MiB                        | a release without quotas | a later candidate: the upgrade must not stop writes   |
-//! | 950 MiB                        | any release              | a later candidate                                     |
+//! | Keys and values, without locks | Directory created by | Choice |
+//! |---|---|---|
+//! | 850 MiB | a release with quotas | 800 MiB: the store was full, and has used its reserve |
+//! | 850 MiB | a release without quotas | a later candidate: the upgrade must not stop writes |
+//! | 950 MiB | any release | a later candidate |
 //!
 //! When the memory changes, the node keeps its candidate, whatever its data has become. More memory
 //! does not raise a later candidate further, since those leave too little room for a snapshot.
