@@ -90,7 +90,6 @@ impl Cluster {
 
     fn start(&self, program: &Path, which: usize) -> Node {
         let mut command = Command::new(program);
-        // Older programs refuse the flag, and only warn of the variable.
         command.env("DISKEYVAL_BOOTSTRAP", "true");
         let data = self.data(which);
         let own = ["--data", &data, "--allow-client", "web", "--allow-client", "app=app/"];
@@ -189,6 +188,7 @@ fn start_replica(
     which: usize,
     more: &[&str],
 ) -> Node {
+    command.env("DISKEYVAL_BOOTSTRAP", "true");
     command.args(["node", "--discover", &listed.join(","), "--listen", &listed[which]]);
     command.args(["--founding-grace-ms", "300", "--secret-file", &dir.file("secret")]);
     Node::of(command.args(["--data", &dir.file(&which.to_string())]).args(more))
@@ -247,9 +247,8 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
         let dir = replicas::scratch();
         let names = ports::<9>().map(|port| format!("127.0.0.1:{port}"));
         let start = |program: &str, which: usize| {
-            let mut command = Command::new(program);
-            command.env("DISKEYVAL_BOOTSTRAP", "true");
-            start_replica(command, &dir, &names[..8.max(which + 1)], which, &["--voters", "1"])
+            let listed = &names[..8.max(which + 1)];
+            start_replica(Command::new(program), &dir, listed, which, &["--voters", "1"])
         };
         let mut members: Vec<Node> = (0..8).map(|which| start(of_members, which)).collect();
         members[0].set("k", "v");
