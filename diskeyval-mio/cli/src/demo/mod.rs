@@ -104,9 +104,8 @@ pub fn run(args: &DemoArgs, scenario: &mut dyn Scenario) -> Result<(), Failure> 
 
     let mut records = cluster.take_history();
     // Redis ports take turns by these keys. No client has written them.
-    records.retain(
-        |record| !matches!(record, Record::Event(event) if event.key.starts_with("__redis__/claim/")),
-    );
+    const CLAIMS: &str = "__redis__/claim/";
+    records.retain(|one| !matches!(one, Record::Event(event) if event.key.starts_with(CLAIMS)));
     if let (Some(file), Some(path)) = (file, &args.history) {
         write_history(file, &records).map_err(|error| {
             Failure::failed(format!("cannot write {}: {error}", path.display()))

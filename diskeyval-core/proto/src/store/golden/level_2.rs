@@ -1,5 +1,5 @@
-//! Files with batches, a lease and keys that expire: the superblock has format 2, and the snapshot stream
-//! version 2.
+//! Files with batches, a lease and keys that expire: the superblock has format 2, and the snapshot
+//! stream version 2.
 
 use super::*;
 use crate::types::{Batch, Expect, LeaseAction, LeaseId, Level, Op, Operations};

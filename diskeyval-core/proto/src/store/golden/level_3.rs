@@ -1,5 +1,5 @@
-//! Files with a patch, a note of events and a watched key: the superblock has format 3, and the snapshot
-//! stream version 3.
+//! Files with a patch, a note of events and a watched key: the superblock has format 3, and the
+//! snapshot stream version 3.
 
 use super::level_2::{batch, state, written};
 use super::*;

@@ -1,5 +1,5 @@
-//! Files with a count and appends: the superblock has format 4, and the snapshot stream version 4. The log
-//! has no entry of level 3.
+//! Files with a count and appends: the superblock has format 4, and the snapshot stream version 4.
+//! The log has no entry of level 3.
 
 use super::level_2::{batch, state, written};
 use super::*;
