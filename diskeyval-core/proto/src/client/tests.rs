@@ -12,8 +12,6 @@ mod writes;
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
 
-use bytes::Bytes;
-
 use super::*;
 use crate::config::{ClientAccess, ClientConfig, Config};
 use crate::engine::Engine;

@@ -4,6 +4,8 @@
 
 use core::assert_matches;
 
+use bytes::Bytes;
+
 use super::*;
 use crate::types::{Lookup, Versioned};
 

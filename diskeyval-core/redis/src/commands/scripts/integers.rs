@@ -174,6 +174,8 @@ mod tests {
 
         #[test]
         fn integers_are_read_as_in_c(
+            text in " ?[-+]?(0x)?[0-9a-fA-F]{0,18} ?",
+            base in prop_oneof![Just(16), 0..38],
         ) {
             let [expected, found] = results("return ('%.0f'):format(tonumber(...) or \
                 -1)", (text.as_str(), base));

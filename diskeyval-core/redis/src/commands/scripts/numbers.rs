@@ -58,6 +58,9 @@ mod tests {
     proptest! {
         #[test]
         fn a_number_is_printed_as_in_c(
+            number in prop_oneof![
+                any::<f64>(), -1e-3..1e-3, -1e18..1e18, (0..99_u8).prop_map(f64::from)
+            ],
         ) {
             let lua = Lua::new();
             let format: Function = lua.load("return string.format").eval().expect("it is there");

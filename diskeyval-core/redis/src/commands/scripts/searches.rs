@@ -227,6 +227,9 @@ mod tests {
 
         #[test]
         fn patterns_match_as_in_lua(
+            text in "[ab1 ()]{0,8}",
+            parts in collection::vec(sample::select(PARTS), 0..5),
+            from in -4..10,
         ) {
             compare_with_lua(text, parts.concat(), from);
         }
