@@ -204,6 +204,7 @@ fn the_page_leads_with_the_time_without_a_leader() {
 #[test]
 fn a_pause_has_the_colour_of_the_legend() {
     let page = timeline("at 3s freeze n2 n2 group 0 for 2s strength 0").page(None);
+    let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
         r#"<i class="fault paused""#,
         ".paused { background: var(--frozen)",
@@ -223,8 +224,7 @@ fn a_request_that_waits_at_a_kill_is_drawn_as_waiting() {
     assert!(timeline.page(None).contains(r#""kind":"waiting""#), "{timeline}");
 }
 
-/// Under all kinds of faults and requests, a full recording has everything, and the rules of a
-/// replay accuse no correct node.
+/// Under all kinds of faults and requests, a full recording has everything.
 #[test]
 fn the_replays_of_drawn_runs_match() {
     let mut turns = 0;
