@@ -115,8 +115,8 @@ pub(super) static TABLE: &[Row] = &[
         .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with \
             `--overwrite` all its writes, and leaves alone every key that has changed since, has \
             expired or had a lease. It is refused if the node has forgotten which keys were \
-            deleted again, unless `--force` is given; --dry-run shows what would be done; without \
-            UNTIL, it is refused if several deletions can be meant").with_data(),
+            deleted again, unless `--force` is given.; --dry-run shows what would be done; \
+            without UNTIL, it is refused if several deletions can be meant").with_data(),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
         Action::Command(|given| Ok(Command::Backup { file: given.file(0) }))),
     row("export PREFIX [FILE] [--local]", Moving, OperatorReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
