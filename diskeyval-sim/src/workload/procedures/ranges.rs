@@ -120,13 +120,11 @@ impl Caller {
     }
 
     fn note_error(&self, error: &Error) {
-        match error {
-            Error::Refused(
-                Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
-            ) => {
-                self.blame("H19", &format!("makes a valid call, and is told: {error}"));
-            }
-            _ => {}
+        if let Error::Refused(
+            Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
+        ) = error
+        {
+            self.blame("H19", &format!("makes a valid call, and is told: {error}"));
         }
     }
 
