@@ -6,7 +6,7 @@ use crate::server::{Clients, Original, start_node};
 /// Each difference with requests that show it. Without requests, it takes several nodes, a race, a
 /// restart or a certain processor.
 const DIFFERENCES: &[(&str, &[&[&str]])] = &[
-    ("Counts of clients are those of one node.", &[]),
+    ("`PUBLISH` and `CLIENT` count the clients of one node.", &[]),
     ("A flush deletes key by key.", &[&["SET", "k", "v"], &["FLUSHDB"]]),
     (
         "Keyspace events are always on.",
