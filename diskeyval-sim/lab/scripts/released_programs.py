@@ -52,7 +52,15 @@ CRATES = {
         "smol",
         "stats_alloc",
     ),
-    *("tempfile", "tokio", "tokio_rustls", "tower", "tracing", "tracing_subscriber"),
+    *(
+        "tempfile",
+        "tokio",
+        "tokio_rustls",
+        "tower",
+        "tracing",
+        "tracing_appender",
+        "tracing_subscriber",
+    ),
 }
 
 # The examples that run, with their arguments, and those whose tests run. The others are benchmarks,
