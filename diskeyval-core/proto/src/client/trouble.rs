@@ -103,8 +103,11 @@ impl fmt::Display for Obstacles<'_> {
         let known = self.0.iter().filter_map(|(address, trouble)| Some((address, (*trouble)?)));
         // An operator has to act on the denials, so they come first.
         let (denials, others): (Vec<_>, Vec<_>) = known.partition(|(_, why)| why.is_denial());
-        let summary =
-            if self.is_denied() { "access denied" } else { "no node has answered in time" };
+        let summary = match denials.is_empty() {
+            true => "no node has answered in time",
+            false if self.is_denied() => "access denied",
+            false => "access denied by a node, and no other has served this client in time",
+        };
         let reasons = denials.iter().chain(&others).map(|(at, why)| format!("; {at}: {why}"));
         write!(f, "{summary}{}", reasons.collect::<String>())
     }
@@ -142,7 +145,10 @@ mod tests {
         ] {
             assert_matches!(refusal([Some(&no_rule), Some(&other)]), Refusal::NoQuorum { .. });
         }
-        assert_matches!(refusal([Some(&no_rule), None]), Refusal::NoQuorum { .. });
+        assert_matches!(
+            refusal([Some(&no_rule), None]),
+            Refusal::NoQuorum { why } if why.starts_with("access denied by a node")
+        );
         assert_matches!(refusal([Some(&Trouble::IsObserver); 2]), Refusal::NoQuorum { .. });
     }
 

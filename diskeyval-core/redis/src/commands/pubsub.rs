@@ -9,7 +9,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::MAX_OPERATIONS;
 
 use super::admission::Caller;
 use super::effort::{ITEM, WORD};
@@ -27,6 +26,14 @@ pub(crate) enum Topic {
     Patterns,
 }
 
+impl Topic {
+    /// Returns `true` if a survey of this topic finds all that one of another would.
+    fn covers(&self, other: &Topic) -> bool {
+        let is_all_channels = matches!(self, Topic::Channels(prefix) if prefix.is_empty());
+        self == other || is_all_channels && *other != Topic::Patterns
+    }
+}
+
 /// What the other nodes have.
 #[derive(Debug)]
 pub(crate) struct Survey {
@@ -35,17 +42,17 @@ pub(crate) struct Survey {
     pub(crate) found: BTreeMap<Bytes, usize>,
 }
 
-/// Returns the survey of a topic, or interrupts the request.
+/// Returns a survey that covers a topic, or interrupts the request.
 fn survey(shared: &mut Shared, caller: &Caller, topic: Topic) -> Result<Arc<Survey>, Failure> {
-    match caller.surveys.iter().find(|survey| survey.topic == topic) {
-        Some(survey) => Ok(survey.clone()),
-        // A script can ask for other channels each time that it runs.
-        None if caller.surveys.len() >= MAX_OPERATIONS => Err(alloc::format!(
-            "ERR a request can have {MAX_OPERATIONS} different PUBSUB commands: send fewer"
-        )
-        .into()),
-        None => Err(shared.effort.wait_for_survey(topic)),
+    if let Some(survey) = caller.surveys.iter().find(|survey| survey.topic.covers(&topic)) {
+        return Ok(survey.clone());
     }
+    // A script can name a thousand channels one by one, or others each time that it runs. So its
+    // second question is for all of them, and no request needs more than three surveys.
+    let is_second = topic != Topic::Patterns
+        && caller.surveys.iter().any(|survey| survey.topic != Topic::Patterns);
+    let topic = if is_second { Topic::Channels(Bytes::new()) } else { topic };
+    Err(shared.effort.wait_for_survey(topic))
 }
 
 pub(super) fn pubsub(shared: &mut Shared, caller: &mut Caller, words: &[Bytes]) -> Outcome {
@@ -86,8 +93,9 @@ fn count_subscribers(shared: &mut Shared, caller: &Caller, named: &[Bytes]) -> O
     let topic = Topic::Named(named.iter().filter(may_read).cloned().collect());
     let others = survey(shared, caller, topic)?;
     let count = |channel: &Bytes| {
-        let own = shared.subscribers.channels.get(channel).filter(|_| may_read(&channel));
-        own.map_or(0, BTreeMap::len) + others.found.get(channel).copied().unwrap_or(0)
+        let own = shared.subscribers.channels.get(channel).map_or(0, BTreeMap::len);
+        let all = own + others.found.get(channel).copied().unwrap_or(0);
+        if may_read(&channel) { all } else { 0 }
     };
     let pair = |channel: &Bytes| [Reply::Bulk(channel.clone()), Reply::count(count(channel))];
     Ok(Reply::Array(named.iter().flat_map(pair).collect()))

@@ -102,6 +102,21 @@ fn blocks_and_scripts_ask_the_other_nodes_and_take_effect_once() {
 }
 
 #[test]
+#[cfg(feature = "scripts")]
+fn a_script_that_names_ever_new_channels_needs_two_surveys() {
+    let mut nodes = nodes_after(&[&[], &["SUBSCRIBE c7 c1500", "PSUBSCRIBE p*"]]);
+    let count = "redis.call('pubsub', 'numsub', 'c' .. i)[2]";
+    for (script, expected) in [
+        (format!("local n = 0 for i = 1, 2000 do n = n + {count} end return n"), ":2 "),
+        (format!("local i = math.random(2000, 1000000) return {count}"), ":0 "),
+        (format!("local i = 7 return {count} + #redis.call('pubsub', 'channels', 'c1*')"), ":2 "),
+    ] {
+        let (reply, questions) = ask_cluster(&mut nodes, &[&format!("EVAL \"{script}\" 0")]);
+        assert!(reply == expected && questions <= 2, "{script}: {reply}, {questions}");
+    }
+}
+
+#[test]
 fn many_names_travel_in_pages() {
     let names = |step: usize| -> Vec<String> {
         (0..3000).step_by(step).map(|nth| format!("channel{nth:05}")).collect()

@@ -60,7 +60,9 @@ struct OfConsul {
     key: String,
     /// Required, since it shows that the value is base64, and not that of any list of pairs.
     flags: u64,
-    value: String,
+    /// It may be `null` for an empty value. Named like this, the field is required.
+    #[serde(deserialize_with = "Option::deserialize")]
+    value: Option<String>,
 }
 
 /// The flags by which Consul's library marks its locks and its semaphores.
@@ -80,8 +82,8 @@ impl Entry for OfConsul {
         }
         let loss =
             (flags != 0).then(|| Item::Loss(format!("{key:.200} loses its flags ({flags})")));
-        let pair =
-            Pair { key: key.into(), value: BASE64_STANDARD.decode(value).ok()?, seconds: None };
+        let value = BASE64_STANDARD.decode(value.unwrap_or_default()).ok()?;
+        let pair = Pair { key: key.into(), value, seconds: None };
         Some(loss.into_iter().chain([Item::Pair(pair)]).collect())
     }
 }

@@ -80,7 +80,7 @@ fn an_error_names_the_field_or_the_format_and_no_value() {
         (br#""hidden""#, "invalid type"),
         (br#"[{"key":"a","value":"hidden"}]"#, "missing field `flags`"),
         (br#"[{"key":"a","flags":0,"Value":"hidden"}]"#, "missing field `value`"),
-        (br#"[{"key":"a","flags":0,"value":null}]"#, "invalid type"),
+        (br#"[{"key":"a","flags":0,"value":7}]"#, "invalid type"),
         (br#"{"key":"hidden"}"#, "`value` has to be a text"),
         (br#"{"kvs":[{"key":"hidden"}]}"#, "no base64"),
         (b"REDIS0011\xfe", "redis://"),
@@ -265,4 +265,10 @@ proptest! {
             prop_assert!(words.concat().len() < sent.len());
         }
     }
+}
+
+#[test]
+fn null_is_an_empty_value_of_consul() {
+    let file = br#"[{"key":"a/","flags":0,"value":null}]"#;
+    assert_eq!(items(file, ImportFlags::default()), Ok(vec!["a/=".to_owned()]));
 }
