@@ -699,7 +699,7 @@ impl Raft {
         self.common.open(opening, base)
     }
 
-    #[cfg(any(test, feature = "record", feature = "inspect"))]
+    #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn vote(&self) -> Option<&NodeId> {
         self.common.vote.candidate.as_ref()
     }
