@@ -35,7 +35,7 @@ mod unhashed;
 mod wires;
 
 use core::time::Duration;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use diskeyval_core::{Answer, Engine, NodeId, Ticket};
 use diskeyval_proto::inspect::Ear;
@@ -127,6 +127,8 @@ pub(crate) struct State<G: ?Sized> {
     violation: Option<Violation>,
     pub(crate) coverage: Unhashed<Coverage>,
     hash: Unhashed<Xxh3>,
+    /// The terms in which any node was.
+    pub(crate) terms: Unhashed<BTreeSet<u64>>,
     /// The number of messages so far.
     words: Unhashed<u64>,
     is_traced: bool,
@@ -174,6 +176,7 @@ impl<G: Guests> State<G> {
             violation: None,
             coverage: Unhashed::default(),
             hash: Unhashed(Xxh3::new()),
+            terms: Unhashed::default(),
             words: Unhashed(0),
             is_traced: guests.trace().is_some(),
             scratch: Unhashed::default(),

@@ -112,7 +112,7 @@ impl Bootstrap {
             .map(|peer| format!("{} ({})", peer.id, peer.describe_trouble()))
             .collect();
         let missing = missing.join(", ");
-        let needs_init = self.rule == Rule::OnInit && !is_permitted;
+        let needs_init = self.needs_init() && !is_permitted;
         mutate!(needs_init, BootstrapsWithoutInit => false);
         if needs_init {
             return BootstrapStatus::NeedsInit(match missing.as_str() {
@@ -137,6 +137,11 @@ impl Bootstrap {
         BootstrapStatus::Wait(format!(
             "the cluster is not bootstrapped yet; waiting for {missing}{why}"
         ))
+    }
+
+    /// Returns `true` if only an operator can permit the bootstrap.
+    pub(crate) fn needs_init(&self) -> bool {
+        self.rule == Rule::OnInit
     }
 
     /// Returns `true` once the members have had the time to answer.

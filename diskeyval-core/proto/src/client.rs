@@ -75,6 +75,9 @@ pub struct ClientEngine {
     /// The requests to stop, while leases are being ended.
     stopping: Vec<Ticket>,
     is_stopped: bool,
+    /// It follows clusters as a client of the release before does.
+    #[cfg(feature = "inspect")]
+    is_previous: bool,
 }
 
 impl ClientEngine {
@@ -96,6 +99,8 @@ impl ClientEngine {
             refused: None,
             stopping: Vec::new(),
             is_stopped: false,
+            #[cfg(feature = "inspect")]
+            is_previous: false,
         }
     }
 
@@ -133,6 +138,13 @@ impl ClientEngine {
     #[cfg(feature = "inspect")]
     pub fn fix_jitter(&mut self, per_mille: u16) {
         self.uplink.prng.fix(per_mille);
+    }
+
+    /// Makes the client speak the protocol of the release before, and know nothing of the tags of
+    /// clusters.
+    #[cfg(feature = "inspect")]
+    pub fn act_as_previous_release(&mut self) {
+        self.is_previous = true;
     }
 
     /// Returns the counters.
@@ -291,7 +303,10 @@ impl ClientEngine {
         let open = self.uplink.nodes.open(conn).ok_or(CloseReason::OutOfPlace)?;
         let (welcome, ours) =
             open.welcome.take().zip(self.cluster).ok_or(CloseReason::OutOfPlace)?;
-        let follows = is_successor(revision, self.uplink.seen);
+        let follows = is_successor(welcome.cluster, revision, self.uplink.seen);
+        #[cfg(feature = "inspect")]
+        let follows =
+            follows || self.is_previous && is_successor(ClusterId(0), revision, self.uplink.seen);
         mutate!(follows, ClientFollowsAnyCluster => true);
         if !follows {
             let why = CloseReason::NoSuccessor { theirs: welcome.cluster, ours };
@@ -329,7 +344,10 @@ impl ClientEngine {
     }
 
     fn take_link_input(&mut self, input: Input) {
-        let hello = || ClientMessage::Hello { versions: CLIENT_VERSIONS, key: self.key };
+        let versions = CLIENT_VERSIONS;
+        #[cfg(feature = "inspect")]
+        let versions = if self.is_previous { (versions.0, versions.0) } else { versions };
+        let hello = || ClientMessage::Hello { versions, key: self.key };
         let Some(conn) = self.uplink.take_input(input, hello, &mut self.requests) else { return };
         while let Some(message) = self.uplink.next_message(conn) {
             if let Err(why) = message.and_then(|message| self.receive(conn, message)) {

@@ -429,6 +429,12 @@ impl Engine {
         self.autopilot.has_settled
     }
 
+    /// Returns `true` if this node may yet start a cluster, whose revisions follow from the date.
+    #[inline]
+    pub(crate) fn needs_date(&self) -> bool {
+        !self.raft.is_bootstrapped()
+    }
+
     /// Returns how often a key was compared with the range of a watch.
     pub(crate) fn watch_steps(&self) -> u64 {
         self.state.watches.steps
@@ -538,7 +544,7 @@ impl Engine {
     #[inline(always)]
     fn finish_while_running(&mut self) {
         self.check_inits();
-        self.check_bootstrap();
+        self.bootstrap_if_permitted();
         self.finish_recovery_before_election();
         // Timers.
         if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
@@ -593,7 +599,7 @@ impl Engine {
             self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
             self.slow_leaders.on_leader_known(parts!(self));
         }
-        self.report_not_admitted();
+        self.check_admission();
 
         self.finish_stop();
         self.halt_on_fault();

@@ -15,6 +15,7 @@ mod enumeration;
 pub(crate) mod founding;
 pub(crate) mod handover;
 pub(crate) mod init;
+pub(crate) mod lookout;
 pub(crate) mod names;
 pub(crate) mod ranking;
 pub(crate) mod replicas;

@@ -30,8 +30,8 @@ use crate::io::{Answer, Request};
 use crate::kv::View;
 pub use crate::kv::{
     BYTES_FOLLOW_BACKUP, BackupPair, BackupPairs, BackupSummary, BackupVerifier, JournalPage,
-    JournalScope, Key, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage, is_lock_key, owned,
-    pins_too_much,
+    JournalScope, Key, LOCK_WAIT, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage,
+    is_lock_key, owned, pins_too_much,
 };
 pub use crate::mutants::{Mutant, mutate};
 pub use crate::offline::{Examination, examine};
@@ -140,6 +140,7 @@ extend!(EngineExt for Engine {
     fn reader(&self) -> Option<Reader> { self.reader() }
     fn watch_steps(&self) -> u64 { self.watch_steps() }
     fn has_settled(&self) -> bool { self.has_settled() }
+    fn needs_date(&self) -> bool { self.needs_date() }
     fn is_handing_over(&self) -> bool { self.is_handing_over() }
     fn queued_for_observers(&self) -> usize { self.queued_for_observers() }
     fn touched(&self) -> u64 { self.touched() }

@@ -114,8 +114,8 @@ pub enum Input {
     /// The bytes that the files of this node can take: their present sizes, and the free space.
     #[doc(hidden)]
     Volume(u64),
-    /// The time since 1970, for the [`Request::Recover`], [`Request::Restore`] or
-    /// [`Request::InitFrom`] that follows.
+    /// The time since 1970, from which the revisions of a new cluster follow. Pass it before a
+    /// [`Request::Recover`], and in each turn of a node that has no cluster yet.
     #[doc(hidden)]
     Date(Duration),
     /// The fingerprints of the secrets that this node trusts, for its status.

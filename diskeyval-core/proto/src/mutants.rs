@@ -502,6 +502,21 @@ mutants! {
     AbsentRestEndsTheSilence, "absent-rest-ends-the-silence", "A6", "Temporary voters that a majority needs begin their wait again when the rest returns.";
     ReturnedVoterStillEnds, "returned-voter-still-ends", "A6", "Temporary voters wait for silent successors as if all voters ended, although one has started again.";
     LaggingRestIsNoSuccessor, "lagging-rest-is-no-successor", "A6", "Temporary voters that a majority needs stop with their votes while the voter that stays has not caught up.";
+
+    // Data that comes back from the past.
+    FreshVotesAtOnce, "fresh-votes-at-once", "O1", "A restarted voter votes before it has heard the other voters.";
+    FreshIgnoresNewerLog, "fresh-ignores-newer-log", "O1", "A restarted voter elects a candidate, although another voter has shown a newer log.";
+    FreshWaitsFromItsStart, "fresh-waits-from-its-start", "O1", "A restarted voter counts its wait from its own start, and not from the majority.";
+    NoTermLeap, "no-term-leap", "O2", "A restarted voter that has not heard all others votes in the next term.";
+    CommitNotStored, "commit-not-stored", "O2", "A restarted node drops entries that it knew to be committed.";
+    FreshWaitsForEver, "fresh-waits-for-ever", "O3", "A restarted voter waits for a dead one without a limit.";
+    RivalIsForgotten, "rival-is-forgotten", "O4", "A restored node serves once the other cluster has an outage.";
+    ObserversAreRivals, "observers-are-rivals", "O4", "A restored node waits for the observers of the former cluster.";
+    NoLockPause, "no-lock-pause", "O5", "A restored cluster grants locks at once.";
+    RestoredLocksAge, "restored-locks-age", "O5", "The locks in a backup expire by its age.";
+    InitIgnoresTheDate, "init-ignores-the-date", "O6", "Each `init` begins at the same revision.";
+    InitHasNoTag, "init-has-no-tag", "O6", "Clients take an empty cluster for the successor of a lost one.";
+    QuestionZeroIsAnswered, "question-zero-is-answered", "O6", "An empty cluster tells a client of the release before its high revision.";
 }
 
 #[cfg(feature = "mutants")]

@@ -172,6 +172,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["spoil", node, file, at] => world.spoil(node, file, at.parse().expect("a place")),
         // Deletes the disk of a stopped node.
         ["wipe", nodes @ ..] => world.each(nodes, World::wipe),
+ ["copy-disk", nodes @ ..] => world.each(nodes, World::copy_disk),
+ ["put-back", nodes @ ..] => world.each(nodes, World::put_back),
         // A frozen node runs no turns. Messages to it wait.
         ["freeze", nodes @ ..] => world.each(nodes, World::freeze),
         ["thaw", nodes @ ..] => world.each(nodes, World::thaw),

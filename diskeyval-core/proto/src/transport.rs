@@ -26,6 +26,7 @@ mod handshake;
 #[cfg(any(test, feature = "record", feature = "inspect"))]
 mod kinds;
 mod link;
+mod lookout;
 mod previous;
 mod probes;
 mod provisional_peers;
@@ -59,6 +60,7 @@ use crate::types::{
     Index, Instant, MAX_KNOWN, Membership, Metrics, NodeId,
 };
 
+use crate::fleet::lookout::Lookout;
 use crate::fleet::replicas::Replicas;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use client_tag::{ClientTag, WrittenTag};
@@ -106,6 +108,8 @@ pub(crate) struct Transport {
     pub(crate) clients: ClientLinks,
     /// What probes have found, if this node uses discovery.
     replicas: Option<Box<Replicas>>,
+    /// Set while a restored or recovered directory looks for other clusters.
+    lookout: Option<Box<Lookout>>,
     delivered: VecDeque<Delivery>,
     effects: VecDeque<Effect>,
     next_dial: u64,
@@ -234,6 +238,8 @@ pub(crate) enum Delivery {
         /// The peer is no member, as far as this node knows.
         by_provisional: bool,
     },
+    /// A node has refused a connection, because it still loads its data.
+    Starting(NodeId),
     /// A part of a long message has arrived.
     Receiving(NodeId),
     Raft(NodeId, Received),
@@ -278,6 +284,7 @@ impl Transport {
             links: BTreeMap::new(),
             clients: ClientLinks::new(&settings.clients),
             replicas: probes::replicas_of(settings),
+            lookout: None,
             delivered: VecDeque::new(),
             effects: VecDeque::new(),
             next_dial: 0,
@@ -599,6 +606,9 @@ impl Transport {
     fn remove_link(&mut self, conn: ConnId, why: CloseReason) {
         let Some(link) = self.links.remove(&conn) else { return };
         self.idle = None;
+        if matches!(&why, CloseReason::Goodbye(why) if **why == CloseReason::Starting) {
+            self.delivered.push_back(Delivery::Starting(link.who.clone()));
+        }
         if let Phase::AwaitProbe { dial, said } = link.phase {
             return self.probe_closed(dial, link.who, said, &why);
         }

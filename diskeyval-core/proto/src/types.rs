@@ -73,7 +73,7 @@ pub use memory::MemoryUsage;
 pub use revision_ages::Age;
 pub(crate) use revision_ages::RevisionAges;
 pub use revisions::revision_ceiling;
-pub(crate) use revisions::{Succession, is_successor};
+pub(crate) use revisions::{first_revision, is_leap, is_successor};
 pub use roster::Hosts;
 pub(crate) use roster::{Description, Roster, is_machine, is_zone};
 pub use status::{

@@ -15,6 +15,7 @@ use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, Parser, ValueEnum};
 use clap_complete::Shell;
+use diskeyval_host::LOCK_WAIT;
 use diskeyval_host::command::{all_commands, describe_command};
 use diskeyval_host::describe_lookalike;
 use diskeyval_mio::{ConfigError, NodeId};
@@ -281,6 +282,11 @@ pub struct RestoreArgs {
     /// this is needed only if the clock is wrong
     #[arg(long, value_name = "REVISION", default_value_t = 0)]
     pub(crate) above: u64,
+
+    /// The new cluster grants no lock for this long, since the former one may have promised it.
+    /// Use the longest TTL of your locks, or 0 for a copy that no holder uses
+    #[arg(long, value_name = "SECONDS", default_value_t = LOCK_WAIT.as_secs())]
+    pub(crate) lock_wait: u64,
 }
 
 /// Check or export a backup; `diskeyval ctl backup FILE` writes one

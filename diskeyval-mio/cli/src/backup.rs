@@ -90,10 +90,10 @@ pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
 }
 
 pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
-    let RestoreArgs { from, data, id, above, cluster } = args;
+    let RestoreArgs { from, data, id, above, lock_wait, cluster } = args;
     let backup = read(&from, read_backup_from).map_err(failure)?;
     let (now, date, before) = (since_1970(), backup.date(), backup.view().len());
-    let backup = backup.as_of(now);
+    let backup = backup.as_of(now).with_lock_wait(Duration::from_secs(lock_wait));
     let expired = before - backup.view().len();
     let keys = count(backup.view().len() as u64, "key", "keys");
     let writing = format!("writing {keys}");

@@ -86,11 +86,8 @@ fn what_was_done(done: &Recovered) -> Vec<String> {
              as before"
         ),
         format!("quarantined: {set_aside} files ({prefix}…); remove them once nobody needs them"),
-        "the other nodes belong to the former cluster: move their directories away before you \
-         start them. Without discovery, add them then (`add`, `promote`)"
-            .to_owned(),
-        "if a backup was restored since this node last ran, its fencing tokens were higher: to \
-         raise them again, back this node up, and restore that backup"
+        "the other nodes belong to the former cluster: start them with empty directories, since \
+         this node does not serve beside them. Without discovery, add them then (`add`, `promote`)"
             .to_owned(),
     ]
 }

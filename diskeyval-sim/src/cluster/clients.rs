@@ -22,7 +22,7 @@ use crate::env::clock::Clock;
 use crate::env::network::{End, Mark, Party};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::Setting;
-use crate::schedule::steps::Variants;
+use crate::schedule::steps::{CLIENTS_OF_BOTH_RELEASES, Variants};
 use crate::trace::notes::{What, name};
 use crate::trace::observe::ClientTurn;
 use crate::workload::procedures::ranges;
@@ -116,6 +116,9 @@ fn open(
     let seed =
         if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
     let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
+    if number == CLIENTS_OF_BOTH_RELEASES[1] {
+        engine.act_as_previous_release();
+    }
     if setting.is_exact() {
         // Each process prefers another node: the second of three, the last, the first.
         engine.fix_jitter(

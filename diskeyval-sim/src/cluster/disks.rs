@@ -364,6 +364,21 @@ impl World<'_> {
         this.disk.forget_damage();
     }
 
+    /// Copies the directory of a node, as a snapshot of its volume does.
+    pub(crate) fn copy_directory(&mut self, node: usize) {
+        self.say(&[node], || format!("the volume of {} gets a snapshot", name(node)));
+        self.nodes[node].disk.keep_copy();
+    }
+
+    /// Replaces the directory of a node that is down by that copy.
+    pub(crate) fn return_to_copy(&mut self, node: usize) {
+        if self.nodes[node].disk.put_back() {
+            self.has_forgotten = true;
+            self.coverage.count("corruption: directory restored from an old copy");
+            self.is_damaged(node, "all files are restored from an old copy");
+        }
+    }
+
     /// Restores the directory of a node as it was when an earlier process run began. The node loses
     /// what it has promised since, and cannot detect that. So this happens only in plans that
     /// expect nothing.
@@ -372,10 +387,6 @@ impl World<'_> {
             return self.die(node, Death::Crash, lasting);
         }
         self.die(node, Death::PowerCut, lasting);
-        if self.nodes[node].disk.put_back() {
-            self.has_forgotten = true;
-            self.coverage.count("corruption: directory restored from an old copy");
-            self.is_damaged(node, "all files are restored from an old copy");
-        }
+        self.return_to_copy(node);
     }
 }

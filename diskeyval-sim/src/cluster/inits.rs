@@ -1,12 +1,16 @@
-//! The operator who starts a cluster, and the loss of all volumes.
+//! The operator who starts or restores a cluster, and the loss of all volumes.
 
 use core::time::Duration;
 
-use diskeyval_core::{Request, Ticket};
+use diskeyval_core::{Answer, Backup, BackupReader, Read, Request, Ticket};
 
 use super::World;
 use super::process_runs::Death;
 use crate::trace::notes::name;
+use crate::trace::observe::Violation;
+
+const CALL_WITHIN: Duration = Duration::from_secs(5);
+const RESTORE_WITHIN: Duration = Duration::from_secs(1);
 
 impl World<'_> {
     /// Sends `Init` or `InitFrom` to a node, if it runs.
@@ -23,6 +27,48 @@ impl World<'_> {
         self.say(&[node], || format!("an operator calls {kind} at {}", name(node)));
         self.conduct.inits.is_permitted = true;
         Some(self.ask(node, request, budget))
+    }
+
+    /// Asks a node for something, and runs until it has answered, or the time is over.
+    pub(crate) fn call(
+        &mut self,
+        node: usize,
+        request: Request,
+        within: Duration,
+    ) -> Result<Option<Answer>, Violation> {
+        let ticket = self.ask(node, request, within);
+        self.run(self.now + within * 2, |world| world.own_answer(ticket).is_some())?;
+        Ok(self.own_answer(ticket).cloned())
+    }
+
+    /// Returns a backup that a node has made at a date.
+    pub(crate) fn back_up(&mut self, node: usize, date: Duration) -> Result<Backup, Violation> {
+        let request = Request::Backup { read: Read::Linearizable };
+        let Some(Answer::Backup(Ok(mut stream))) = self.call(node, request, CALL_WITHIN)? else {
+            return Err(Violation::new("I3", format!("{} makes no backup", name(node))));
+        };
+        stream.set_date(date);
+        let mut reader = BackupReader::default();
+        stream.flatten().for_each(|chunk| reader.push(&chunk).expect("a node has made it"));
+        Ok(reader.finish().expect("it is whole"))
+    }
+
+    /// Restores a backup into the empty directory of a node that has just started, as the command
+    /// does: without connections, and the process ends before it serves.
+    pub(crate) fn restore(&mut self, node: usize, backup: Backup) -> Result<(), Violation> {
+        self.say(&[node], || format!("an operator restores a backup for {}", name(node)));
+        self.isolate(node, RESTORE_WITHIN);
+ // The pause of locks is a lease.
+ self.conduct.upgrades.needs_new_entries();
+        let (end, is_open) =
+            (self.now + RESTORE_WITHIN, |world: &World<'_>| world.nodes[node].opened);
+        self.run(end, is_open)?;
+        let request = Request::Restore { backup: Box::new(backup), above: 0 };
+        let Some(Answer::Recovered(Ok(_))) = self.call(node, request, CALL_WITHIN)? else {
+            return Err(Violation::new("O4", format!("{} restores no backup", name(node))));
+        };
+        self.kill(node, Death::Process);
+        self.run(end, |_| false).map(drop)
     }
 
     /// Kills the process of a node for some time, unless that takes a copy of the data that the

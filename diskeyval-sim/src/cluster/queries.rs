@@ -21,6 +21,13 @@ impl World<'_> {
         self.nodes.iter().enumerate().filter_map(leads).max_by_key(|(_, term)| *term)
     }
 
+    /// Returns how many elections have begun in the terms after one, up to another. A leap of a
+    /// fresh voter is none.
+    pub(crate) fn elections_between(&self, after: u64, last: u64) -> u64 {
+        let terms = self.terms.iter().filter(|term| (after + 1..=last).contains(term));
+        terms.filter(|term| self.terms.contains(&(**term - 1))).count() as u64
+    }
+
     /// Returns the quota of a node.
     pub(crate) fn quota(&self, node: usize) -> Option<usize> {
         self.nodes[node].settings.limits().state_bytes

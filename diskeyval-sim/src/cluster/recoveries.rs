@@ -30,7 +30,9 @@ impl World<'_> {
         if another || !self.nodes[node].was_member || !self.can_lose_state(node) {
             return;
         }
-        if !by_directory && self.is_up(node) {
+        // The pause of locks is a lease.
+ self.conduct.upgrades.needs_new_entries();
+ if !by_directory && self.is_up(node) {
             self.nodes[node].forces_new_cluster = true;
             self.say(&[node], || format!("{} is asked to force a new cluster", name(node)));
             self.ask(node, Request::Recover, GO_ON_WITHIN);
@@ -101,11 +103,11 @@ impl World<'_> {
 
     /// Returns whether a running node belongs to a cluster of its own.
     pub(crate) fn has_own_cluster(&self, node: usize) -> bool {
-        // All replicas join a cluster from a backup.
-        self.has_leapt(node) && self.variants.init() != Some(true)
+        // All nodes join the cluster that an operator starts.
+        self.has_leapt(node) && self.variants.init().is_none()
     }
 
-    /// Returns whether a running node belongs to a cluster that was recovered or restored.
+    /// Returns whether a running node belongs to a cluster whose log begins at a high revision.
     pub(crate) fn has_leapt(&self, node: usize) -> bool {
         self.vitals(node).is_some_and(|vitals| vitals.last.index.0 >= LEAP)
     }

@@ -32,6 +32,8 @@ pub(crate) struct Fleet {
     cluster: usize,
     /// Whether that cluster has committed anything.
     pub(crate) is_founded: bool,
+ /// The revision of the empty state with which `init` has last started a cluster.
+ pub(super) empty_at: Index,
     /// The option `voters` of new processes.
     pub(crate) voters: usize,
     /// The time from a request to stop until the kill, unless that is the usual one.
@@ -355,7 +357,8 @@ impl World<'_> {
         };
         let mut checked = self.conduct.replicas.check_members(members, is_foreign);
         // A cluster from a backup begins with one voter.
-        if !self.fleet.is_founded && !self.has_leapt(node) {
+        let is_empty = self.nodes[node].members_at.index == self.fleet.empty_at;
+ if !self.fleet.is_founded && (is_empty || !self.has_leapt(node)) {
             checked = checked.and(self.conduct.replicas.check_founders(members));
         }
         if self.engine(node).is_some_and(Engine::is_leader) {

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, RaftRole};
+use diskeyval_core::{DiskOp, Effect, Engine, Event, Fault, OpId, RaftRole};
 use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
 use diskeyval_proto::Record;
@@ -92,6 +92,9 @@ impl World<'_> {
             }
             None => None,
         };
+        if let Some((first, _)) = self.engine(node).and_then(Engine::founded) {
+            self.fleet.empty_at = first.index;
+        }
         self.note_records(node);
         self.see_what_is_durable(node);
         self.see_members(node);
@@ -251,7 +254,10 @@ impl World<'_> {
         let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
         let members = this.members.as_ref().filter(|_| !this.forces_new_cluster);
         let conduct = self.conduct.turn(&turn, role == RaftRole::Leader, &self.names, members);
-        let is_watched = before != Some(vitals) && self.variants.init().is_some();
+        // Restored directories are clusters of their own. O4 checks that at most one serves.
+        let is_watched = before != Some(vitals)
+            && self.variants.init().is_some()
+            && self.variants.returns.is_none();
         let needs_permission = self.variants.discovery.is_some() || !self.setting.memory;
         let start =
             if is_watched { self.conduct.inits.turn(&turn, needs_permission) } else { Ok(()) };
@@ -259,12 +265,15 @@ impl World<'_> {
         self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);
+            self.terms.insert(vitals.term.0);
             if vitals.role == RaftRole::Follower
                 && before.is_some_and(|before| before.commit < vitals.commit)
             {
                 self.count_shared_commit(&vitals);
             }
-            self.fleet.is_founded |= vitals.commit.0 > 0 && self.is_ours(node);
+            // The empty state after `init` is like a genesis: it may still be lost with its node.
+ let has_entry = vitals.commit.0 > 0 && vitals.commit != self.fleet.empty_at;
+ self.fleet.is_founded |= has_entry && self.is_ours(node);
             self.hash_event(1, (node as u64) << 8 | vitals.role as u64, vitals.term.0);
             self.hash_event(
                 2,

@@ -258,6 +258,9 @@ impl Invariants {
 
     fn check_facts(&mut self, turn: &Turn<'_>) {
         let Invariants { clusters, findings, caps, .. } = self;
+        if let Some(first) = turn.engine.founded() {
+            clusters.founds(turn.node, first);
+        }
         clusters.of(turn.node).facts.begin_turn(turn.node);
         if !turn.records.is_empty() {
             let first = turn.recorded + 1 - turn.records.len() as u64;

@@ -9,10 +9,13 @@ mod leaders;
 mod leases;
 mod mass_expiry;
 mod narrow_links;
+mod old_copies;
 mod outside;
 mod programs;
 mod quota;
 mod ranges;
+mod restores;
+mod returns;
 mod room;
 mod sick_machines;
 mod small_changes;
@@ -198,6 +201,9 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     if let Some(discovery) = world.variants.discovery {
         return super::platform::run(world, discovery);
     }
+    if let Some(case) = world.variants.returns {
+        return returns::run(world, case);
+    }
     init::begin(world)?;
     loop {
         let hostile = world.setting.hostile;
@@ -256,6 +262,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         }
     }
     let alone = world.own_clusters();
+    restores::hide_recovered_directories(world, &alone, &bounds)?;
     must(
         world,
         "V1",
@@ -270,7 +277,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     go_on(world, &alone, &bounds)?;
     end_program(world, &core, &bounds)?;
     // A node that is no member in the end may have been in a later term.
-    let grown = highest_term(world, &core).saturating_sub(before);
+    let grown = world.elections_between(before, highest_term(world, &core));
     leaders::needed_few_terms(world, grown)?;
     leaders::none_leads_alone(world, &core)?;
     if world.setting.reshape.is_some() && core.len() < world.setting.nodes {
@@ -372,6 +379,7 @@ fn work_under_load(
             | ExtraSetting::Drain { .. }
             | ExtraSetting::Grace { .. }
             | ExtraSetting::Init { .. }
+            | ExtraSetting::Returns { .. }
             | ExtraSetting::RoundTrip { .. }
             | ExtraSetting::HungDisk { .. }
             | ExtraSetting::Crowd { .. } => {}
@@ -428,6 +436,8 @@ struct Bounds {
     election: Duration,
     /// The time for one election.
     wait: Duration,
+    /// The time before the first election: for a bootstrap, or for which voters that have restarted
+    /// wait for absent ones.
     founding: Duration,
     /// The time until all nodes follow a leader, and are admitted.
     leader: Duration,
@@ -444,7 +454,17 @@ impl Bounds {
         let election = setting.election_timeout * 2;
         let wait = longest_wait(setting.election_timeout, world.is_calm());
         let trip = (setting.delay.1 + setting.disk.1) * 2;
-        let founding = if unfounded { FOUNDING } else { Duration::ZERO };
+        let is_fresh = |node: usize| {
+            world.is_up(node)
+                && !world.engine(node).is_some_and(|it| it.found().is_some() && !it.is_fresh())
+        };
+        let founding = match unfounded {
+            true => FOUNDING.max(fresh_wait(setting.election_timeout)),
+            false if world.places().into_iter().any(is_fresh) => {
+                fresh_wait(setting.election_timeout)
+            }
+            false => Duration::ZERO,
+        };
         // A node outside the core may become leader just after one of its connections broke without
         // notice.
         let reconnect = if setting.rest == Rest::Flapping { RECONNECT } else { Duration::ZERO };
@@ -458,6 +478,12 @@ impl Bounds {
             converged: election * 20,
         }
     }
+}
+
+/// Returns how long voters that have restarted wait for an absent one, with the time until they
+/// notice the end.
+fn fresh_wait(election_timeout: Duration) -> Duration {
+    election_timeout * 12
 }
 
 /// Runs until a condition holds, which must be within a time limit.

@@ -12,6 +12,7 @@ mod moments;
 pub(crate) mod programs;
 mod ranges;
 mod replicas;
+mod returns;
 mod scenarios;
 mod stops;
 
@@ -49,6 +50,9 @@ pub(crate) const WITH_INIT: Range<u64> = WITH_STOPS.end..WITH_STOPS.end + (1 << 
 /// The seeds of the runs whose programs count, add and append.
 pub const WITH_RANGES: Range<u64> = WITH_INIT.end..WITH_INIT.end + (1 << 60);
 
+/// The seeds of the runs in which data comes back from the past.
+pub(crate) const WITH_RETURNS: Range<u64> = WITH_RANGES.end..WITH_RANGES.end + (1 << 60);
+
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
@@ -77,6 +81,9 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     }
     if WITH_RANGES.contains(&seed) {
         return ranges::draw(&mut choices, wishes);
+    }
+    if WITH_RETURNS.contains(&seed) {
+        return returns::draw(&mut choices, wishes);
     }
     if WITH_STOPS.contains(&seed) {
         let mut plan = stops::draw(&mut choices, wishes);

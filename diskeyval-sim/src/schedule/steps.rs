@@ -9,7 +9,7 @@ use core::time::Duration;
 use diskeyval_host::simulation::Rare;
 
 use super::faults::Fault;
-use super::plan::extra::{Extra, ExtraFault, ExtraSetting, Scenario};
+use super::plan::extra::{Extra, ExtraFault, ExtraSetting, Return, Scenario};
 use super::plan::{
     Ask, Deed, Disturbance, ENDS_PROCESS, HOLDS, Plan, Setting, TIMES_OUT, Target, Targets, What,
 };
@@ -181,6 +181,9 @@ pub(crate) enum Change {
     Remove,
     AddVoter,
 }
+
+/// The clients that outlive a loss of all volumes. The second acts as one of the release before.
+pub(crate) const CLIENTS_OF_BOTH_RELEASES: [u64; 2] = [1998, 1999];
 
 /// A fault of the remote clients of a service. A run without such clients does not notice it.
 #[derive(Clone, Copy, Debug)]
@@ -457,6 +460,8 @@ pub(crate) struct Variants {
     pub(crate) is_disaster: bool,
     /// The numbers of the clients outside the cluster.
     pub(crate) outside_clients: Vec<u64>,
+    /// What comes back from the past in this run.
+    pub(crate) returns: Option<Return>,
     /// The rules for the replicas of a service, which a test adds while it runs.
     pub(crate) client_access: Vec<diskeyval_core::ClientAccess>,
     /// Clients may get answers from two clusters.
@@ -480,7 +485,11 @@ impl Variants {
             discovery: Discovery::of(plan),
             is_disaster: super::disasters::is_disaster(plan),
             client_access: Vec::new(),
-            outside_clients: Plan::outside_clients(&plan.deeds),
+            outside_clients: match ExtraSetting::returns(&plan.deeds) {
+                Some(Return::Loss) => CLIENTS_OF_BOTH_RELEASES.into(),
+                _ => Plan::outside_clients(&plan.deeds),
+            },
+            returns: ExtraSetting::returns(&plan.deeds),
             may_have_two_clusters: plan.parts(),
             applies_later: !variant.is_multiple_of(7)
                 || Discovery::of(plan).is_some_and(|it| it.scenario >= Scenario::Pressure),

@@ -299,6 +299,7 @@ impl<R: Requester> Turns<R> {
         let now = self.time.now();
         adapter.expire(now);
         let is_node = self.engine.as_node().is_some();
+        let needs_date = self.engine.as_node().is_some_and(EngineExt::needs_date);
         if is_node && self.started_at.is_none() {
             self.begin_duties(adapter.inbox(), now);
         }
@@ -310,6 +311,9 @@ impl<R: Requester> Turns<R> {
             witness.input(&input);
             turn.input(input);
         };
+        if needs_date {
+            feed(Input::Date(self.time.date_of(now)));
+        }
         let mut disk_answered = false;
         for input in adapter.inputs().drain(..) {
             if let Input::Disk { op, .. } = &input {
@@ -364,7 +368,7 @@ impl<R: Requester> Turns<R> {
                 InboxMessage::Request { request, budget, mut reply } => {
                     if matches!(request, Request::Stop | Request::Leave) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
-                    } else if matches!(request, Request::Recover | Request::InitFrom { .. }) {
+                    } else if matches!(request, Request::Recover) {
                         feed(Input::Date(self.time.date_of(now)));
                     } else if matches!(request, Request::Discovered { .. }) {
                         self.resolver = None;

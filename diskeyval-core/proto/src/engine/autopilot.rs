@@ -161,13 +161,17 @@ impl Autopilot {
     }
 
     /// Bootstraps the cluster if this node may, and gives a bootstrap up if there is a cluster
-    /// already.
-    pub(super) fn bootstrap_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+    /// already. Returns the first voters if the cluster is one by `init`, which the engine starts.
+    pub(super) fn bootstrap_if_allowed(
+        &mut self,
+        node: &mut Parts<'_>,
+        observer: &Observer,
+    ) -> Option<Vec<Seat>> {
         if node.raft.is_bootstrapped() {
-            return;
+            return None;
         }
         self.remember_or_forget_cluster(node, observer);
-        let Some(replicas) = node.transport.discovery_mut() else { return };
+        let replicas = node.transport.discovery_mut()?;
         let own = node.raft.log().genesis().map(|genesis| genesis.cluster);
         replicas.may_found = own.is_none() && !node.admission.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
@@ -178,19 +182,19 @@ impl Autopilot {
                 node.report_decision(decision);
             }
             (None, _) if replicas.may_found => {
-                let Some(Ok(voters)) = self.founding(node.facts()).map(|founding| founding.check())
-                else {
-                    return;
-                };
+                let voters = self.founding(node.facts())?.check().ok()?;
                 let ids = voters.iter().map(|seat| seat.id.clone()).collect();
                 node.report_decision(Decision::Bootstraps(ids));
-                node.raft.bootstrap(voters);
-                if let Some(replicas) = node.transport.discovery_mut() {
-                    replicas.may_found = false;
+                let replicas = node.transport.discovery_mut()?;
+                replicas.may_found = false;
+                if replicas.init.is_needed {
+                    return Some(voters);
                 }
+                node.raft.bootstrap(voters);
             }
             _ => {}
         }
+        None
     }
 
     /// Returns `true` if this replica has only met a cluster through probes, and would not know of
@@ -252,7 +256,9 @@ impl Autopilot {
         let must_find_cluster =
             is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer));
         let is_starting_cluster = replicas.init.is_pending && replicas.met.is_none();
-        let pace = if self.looks_for_successor(node.facts()) || is_starting_cluster {
+        let looks_around = node.transport.lookout().is_some();
+        let pace = if self.looks_for_successor(node.facts()) || is_starting_cluster || looks_around
+        {
             Pace::All
         } else if node.raft.has_living_leader() || (is_outside && has_just_found) {
             Pace::Calm

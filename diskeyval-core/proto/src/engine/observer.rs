@@ -362,7 +362,8 @@ impl Observer {
                 *must_reset = status.members.iter().all(|member| member.node_id != node.own.id)
             }
             Some(status) => {
-                *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0)
+                let own = node.raft.log().last().index.0;
+                *must_reset = is_successor(feed.cluster, status.last_applied.0, own)
             }
         }
         if is_member_with_leader {

@@ -34,6 +34,7 @@ pub(super) mod init;
 mod inspect;
 mod lifecycle;
 pub(super) mod local_reads;
+mod lookout;
 mod memory_limit;
 mod memory_reports;
 mod messages;

@@ -12,9 +12,7 @@ use super::scene::{self, Scene, has_links, serves};
 use super::words::and;
 use super::{Explanation, Finding, explain, quota};
 use crate::small::SmallSort;
-use crate::types::{
-    Hosts, MemberRole, MemberStatus, NodeId, RaftRole, Standing, Status, is_successor,
-};
+use crate::types::{Hosts, MemberRole, MemberStatus, NodeId, RaftRole, Standing, Status, is_leap};
 
 /// Something that an operator should look into.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -251,8 +249,8 @@ fn of_learner(status: &Status, member: &MemberStatus) -> Option<Problem> {
 fn lag(member: &MemberStatus) -> Option<Problem> {
     let (node, lag) = (&member.node_id, member.lag.filter(|lag| member.linked && *lag > 0)?);
     let entries = if lag == 1 { "entry" } else { "entries" };
-    // Revisions jump at a restore, so that difference counts no entries.
-    let text = match is_successor(lag, 0) {
+    // The log of a cluster may begin at a high revision.
+    let text = match is_leap(lag) {
         true => format!("{node} has not copied the data of the cluster yet"),
         false => format!("{node} lacks {lag} {entries}"),
     };

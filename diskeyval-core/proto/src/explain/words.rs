@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::{Explanation, Finding};
 use crate::types::status::PUT_BACK;
-use crate::types::{Incarnation, NodeId, RaftRole, Standing, is_successor, slow_disk_remedy};
+use crate::types::{Incarnation, NodeId, RaftRole, Standing, is_leap, slow_disk_remedy};
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -173,7 +173,7 @@ impl fmt::Display for Finding {
             Finding::EmptySeat { node } => write!(f, "{node} is not admitted yet"),
             Finding::Stranger { node } => write!(f, "{node} is no member"),
             Finding::Lags { node, last, committed }
-                if is_successor(committed.0.saturating_sub(last.0), 0) =>
+                if is_leap(committed.0.saturating_sub(last.0)) =>
             {
                 write!(f, "{node} has not copied the data of the cluster yet")
             }

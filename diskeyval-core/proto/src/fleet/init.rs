@@ -12,7 +12,7 @@ pub(crate) const NEEDS_INIT: &str = "this replica has found no cluster, and star
                                      one, run `diskeyval ctl init` once, or call `node.init()`; \
                                      `ctl` needs a directory, or the option `control`";
 
-/// What a node tells the others about the calls of `init` that are pending there.
+/// What a node tells the others about its part in the start of a cluster.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -23,6 +23,8 @@ pub(crate) enum Intent {
     Bootstrap,
     /// This replica is going to start a cluster from a backup, so no other may start one.
     Restore,
+    /// This replica only observes its cluster, and turns to a restored one once that serves.
+    Observe,
 }
 
 /// The part of a replica in `init`.

@@ -151,6 +151,7 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Init(Intent::Nothing) => f.write_str("init has ended"),
         Service::Init(Intent::Bootstrap) => f.write_str("init"),
         Service::Init(Intent::Restore) => f.write_str("init from a backup"),
+        Service::Init(Intent::Observe) => f.write_str("it only observes"),
         Service::Roster(roster) => write!(f, "I serve {} observers", roster.observers.len()),
         Service::HostName(name) => write!(f, "my host is {name}"),
         Service::Introduction(said) => {

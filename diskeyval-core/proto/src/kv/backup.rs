@@ -112,6 +112,7 @@ impl Iterator for BackupStream {
 pub struct Backup {
     snapshot: Snapshot,
     date: Option<Date>,
+    lock_wait: Duration,
 }
 
 impl Backup {
@@ -129,8 +130,8 @@ impl Backup {
     }
 
     /// Returns the backup as it is at a time of day, given as the time since 1970 (UTC). Keys and
-    /// leases that have expired by then are gone, and the others have that much less to live.
-    /// Revision and date stay the same.
+    /// leases that have expired by then are gone, and the others have that much less to live. Locks
+    /// stay, since their holders may have renewed them. Revision and date stay the same.
     ///
     /// A time before the date counts as the date. A backup without a date is returned unchanged.
     ///
@@ -145,6 +146,21 @@ impl Backup {
             self.snapshot = expired(self.snapshot, date.time_at(millis(since_1970)));
         }
         self
+    }
+
+    /// Sets for how long a cluster that starts from this backup grants no lock. The default is a
+    /// minute.
+    ///
+    /// The backup lacks the locks that were taken after it, and their holders may still work. So
+    /// the wait has to be as long as the longest time to live of a lock. Zero suits a copy for
+    /// tests, which no holder uses.
+    #[must_use]
+    pub fn with_lock_wait(self, lock_wait: Duration) -> Backup {
+        Backup { lock_wait, ..self }
+    }
+
+    pub(crate) fn lock_wait(&self) -> Duration {
+        self.lock_wait
     }
 
     /// Returns the revision of the backup.
@@ -171,6 +187,7 @@ impl Backup {
 /// would have appended.
 fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
     let Snapshot { last, genesis, configuration, mut machine } = snapshot;
+    machine.renew_locks(time);
     loop {
         machine.apply(machine.applied().next(), Payload::Tick(time));
         if machine.expiries().earliest_time().is_none_or(|due| due > time) {
@@ -337,7 +354,11 @@ impl BackupReader {
     pub fn finish(self) -> Result<Backup, BadBackup> {
         let missing = self.0.missing_rest();
         let date = self.0.date();
-        Ok(Backup { snapshot: self.0.decoder.finish().map_err(|_| missing)?, date })
+        Ok(Backup {
+            snapshot: self.0.decoder.finish().map_err(|_| missing)?,
+            date,
+            lock_wait: super::LOCK_WAIT,
+        })
     }
 }
 

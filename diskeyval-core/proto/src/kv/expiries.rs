@@ -33,6 +33,10 @@ const MAX_KEYS_PER_LEASE: u32 = 4096;
 /// The maximum number of leases in a cluster.
 pub(super) const MAX_LEASES: usize = 1 << 16;
 
+/// The lease during which no lock is granted (`alone.rs`). A lease has the index of the entry that
+/// has granted it, and the first entry of a log grants none.
+pub(super) const LOCK_PAUSE: LeaseId = LeaseId(1);
+
 /// The expiry of all keys, and all leases. Nothing is stored for a key that never expires.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Expiries {
@@ -49,6 +53,8 @@ pub(crate) struct Expiries {
     hash: u128,
     /// The bytes that the entries of `keys` count for the quota.
     bytes: usize,
+    /// When [`LOCK_PAUSE`] ends, if it exists. A leader asks for each batch.
+    lock_pause_ends_at: Option<u64>,
 }
 
 /// When a key expires.
@@ -341,6 +347,26 @@ impl Expiries {
         })
     }
 
+    /// Lets a lease live for its whole time to live from `time` on.
+    pub(super) fn renew_from(&mut self, id: LeaseId, time: u64) {
+        self.change_lease(id, |lease| lease.ends_at = deadline(time, lease.ttl));
+    }
+
+    /// Returns when the pause of locks ends, if there is one.
+    #[inline]
+    pub(crate) fn lock_pause_ends_at(&self) -> Option<u64> {
+        self.lock_pause_ends_at
+    }
+
+    /// Lets the pause of locks last for `ttl` from now on, whatever the number of leases.
+    pub(super) fn pause_locks(&mut self, ttl: u64) {
+        let keys = self.lease(LOCK_PAUSE).map_or(0, |lease| lease.keys);
+        self.put_lease(
+            LOCK_PAUSE,
+            Lease { ttl, ends_at: self.deadline_after(ttl), owner: 0, keys },
+        );
+    }
+
     /// Removes a lease and the expiry of its keys. Returns the keys, which the caller must delete,
     /// or `None` if the lease does not exist.
     pub(super) fn revoke(&mut self, id: LeaseId) -> Option<Vec<Bytes>> {
@@ -354,6 +380,9 @@ impl Expiries {
         }
         if let Some(lease) = self.leases.remove(&id_bytes) {
             self.hash = self.hash.wrapping_sub(lease_hash(id, &lease));
+        }
+        if id == LOCK_PAUSE {
+            self.lock_pause_ends_at = None;
         }
         if is(Mutant::LeaseForgetsKey) {
             keys.pop();
@@ -400,6 +429,9 @@ impl Expiries {
 
     /// Inserts or replaces a lease, and updates `hash`.
     fn put_lease(&mut self, id: LeaseId, lease: Lease) {
+        if id == LOCK_PAUSE {
+            self.lock_pause_ends_at = Some(lease.ends_at);
+        }
         self.hash = self.hash.wrapping_add(lease_hash(id, &lease));
         let key = &compact(&[&lease_key(id)]);
         if let Some(previous) = self.leases.insert(key, Slot::Loose { key, value: &lease }) {

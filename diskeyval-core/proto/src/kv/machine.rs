@@ -565,6 +565,26 @@ impl Machine {
         Machine { applied: at, cluster: Some(cluster), members: Some(members.into()), ..self }
     }
 
+    /// Gives each lease with the key of a lock its whole time to live, from `time` on.
+    pub(super) fn renew_locks(&mut self, time: u64) {
+        if is(Mutant::RestoredLocksAge) {
+            return;
+        }
+        for key in super::lock_keys::keys_in(&self.map) {
+            if let Some(KeyExpiry::With(lease)) = self.expiries.get(&key) {
+                Arc::make_mut(&mut self.expiries).renew_from(lease, time);
+            }
+        }
+    }
+
+    /// Begins a pause of locks, or sets the time that is left of one.
+    pub(super) fn pause_locks(&mut self, millis: u64) {
+        if millis > 0 || self.expiries.lock_pause_ends_at().is_some() {
+            self.level = self.level.max(Level::Two);
+            Arc::make_mut(&mut self.expiries).pause_locks(millis);
+        }
+    }
+
     /// Drops all sessions. Only a mutant calls this.
     pub(super) fn forget_sessions(&mut self) {
         self.sessions = Sessions::default();

@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::io::{DiskDone, DiskError, DiskOp, Recovery};
-use crate::kv::{Decoder, Encoder, Machine, Snapshot};
+use crate::kv::{Beginning, Decoder, Encoder, LOCK_WAIT, Machine, Snapshot};
 use crate::prng::{Prng, Seed};
 use crate::store::{NextIncarnation, Opening, Replay, Salvage, Unverified, Verified};
 use crate::types::{
@@ -135,7 +135,7 @@ impl Recoverer {
         Recoverer { next, stage, report: None, aside: None, date: None }
     }
 
-    /// Sets the time since 1970, which limits the first revision.
+    /// Sets the time since 1970, from which the first revision follows.
     pub(crate) fn at(self, date: Option<core::time::Duration>) -> Recoverer {
         Recoverer { date, ..self }
     }
@@ -253,12 +253,9 @@ impl Recoverer {
         if held.last.term > Term::MAX_VALID {
             return Err(nothing("its log has come to the last term that there is", left_out));
         }
-        let Some(next) = held.alone(
-            &node,
-            self.next.incarnation,
-            self.next.cluster,
-            crate::types::Succession::Recovery(self.date),
-        ) else {
+        let (cluster, date) = (self.next.cluster, self.date);
+        let beginning = Beginning { cluster, date, lock_wait: LOCK_WAIT };
+        let Some(next) = held.alone(&node, self.next.incarnation, beginning) else {
             return Err(nothing("its log has come to the last revision that there is", left_out));
         };
         self.report = Some(Recovery {

@@ -4,6 +4,7 @@ use super::Transition;
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::message::{DurableMessage, VoteRequest};
+use crate::raft::repair::fresh::Verdict;
 use crate::small::SmallSet;
 use crate::types::{Configuration, Incarnation, NodeId, Term};
 
@@ -47,6 +48,7 @@ impl Candidate {
     /// Asks the other members, and counts this node's own pre-vote.
     pub(super) fn ask_for_pre_votes(&mut self, common: &mut Common) -> Option<Transition> {
         debug_assert!(self.pre, "only a pre-vote counts the own vote before it is durable");
+        common.count_fresh_wait();
         self.ask_all(common);
         self.count_vote(common, &common.id, common.incarnation(), self.term, true)
     }
@@ -136,7 +138,9 @@ impl Candidate {
         }
         self.granted.insert(from.clone());
         let has_majority = common.electorate().is_majority(|id| self.has_vote_of(common, id));
-        has_majority.then_some(on_victory)
+        let is_refused =
+            self.pre && common.judge_while_fresh(self.term, common.log.last()) == Verdict::Refuse;
+        (has_majority && !is_refused).then_some(on_victory)
     }
 
     /// Returns `true` if a voter has granted its vote, and that vote still counts.

@@ -9,6 +9,7 @@
 //! A *turn* is one step of the engine: it handles all inputs that have arrived, and then sends its
 //! output.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -27,6 +28,7 @@ use crate::raft::liveness::patience::Patience;
 use crate::raft::log::Log;
 use crate::raft::message::{DurableMessage, LeaderMessage, Outgoing};
 use crate::raft::peers::LinkedPeers;
+use crate::raft::repair::fresh::Fresh;
 use crate::raft::repair::room::Shortage;
 use crate::raft::repair::state_hash::Checkpoints;
 use crate::raft::requester::Requester;
@@ -65,6 +67,8 @@ pub(super) struct Common {
     /// The leader of the current term, if this node knows it. A leader has its own id here.
     pub(super) leader: Option<NodeId>,
     pub(super) election: ElectionState,
+    /// Set from a restart until this node has caught up with a leader.
+    pub(super) fresh: Option<Box<Fresh>>,
     /// The adaptive election timeout.
     pub(super) patience: Patience,
     /// For how long this node has been out of contact with its cluster.
@@ -104,6 +108,11 @@ struct LogStorage {
     /// snapshot. Truncation lowers it. Until this index is applied, the state may be older than
     /// before the restart.
     last_restored: Index,
+    /// The last entry of the log that an earlier run knew to be committed. It is apart from the
+    /// commit index, since the directory may be an old copy, whose state must not be served.
+    committed_before: Index,
+    /// When the commit index is stored next.
+    store_commit_at: Instant,
     store: Storage,
     /// The claims whose writes are not durable yet.
     gate: Gate<Claim>,
@@ -126,6 +135,8 @@ pub(super) struct ElectionState {
     /// Set when the timer expires on a node that has links but may not start an election. Only the
     /// status reads it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
+    /// Set while a restored node looks for other clusters (`fleet/lookout.rs`).
+    pub(super) is_held: bool,
 }
 
 /// The results of requests to the leader. The engine takes them in each turn.
@@ -178,6 +189,8 @@ impl Common {
             disk: LogStorage {
                 log_receipt: store.opened(),
                 last_restored: Index(0),
+                committed_before: Index(0),
+                store_commit_at: Instant::ZERO,
                 store,
                 gate: Gate::default(),
             },
@@ -192,7 +205,9 @@ impl Common {
                 election_at: Instant::ZERO,
                 steps_aside: false,
                 found_no_leader: false,
+                is_held: false,
             },
+            fresh: None,
             patience: Patience::new(settings),
             contact: Contact::new(settings.heartbeat),
             peers: LinkedPeers::new(),
@@ -398,6 +413,7 @@ impl Common {
     /// Removes the entries after an index, and their configurations, without writing to the store.
     fn truncate_in_memory(&mut self, index: Index) {
         self.disk.last_restored = self.disk.last_restored.min(index);
+        self.disk.committed_before = self.disk.committed_before.min(index);
         self.log.truncate_after(index);
         if is(Mutant::ConfigurationOutlivesEntry) {
             return;
@@ -448,6 +464,7 @@ impl Common {
         self.update_voter_status();
         self.commit = last.index;
         self.disk.last_restored = last.index;
+        self.disk.committed_before = Index(0);
         debug_assert_eq!(self.log.base(), last, "the log continues at the end of the snapshot");
     }
 
@@ -455,6 +472,41 @@ impl Common {
     pub(super) fn raise_commit(&mut self, to: Index) {
         self.commit = self.commit.max(to.min(self.log.last().index));
         debug_assert!(self.commit <= self.log.last().index, "the commit index is within the log");
+    }
+
+    /// Returns the last entry that this run or an earlier one knows to be committed.
+    pub(super) fn known_committed(&self) -> Index {
+        self.commit.max(self.disk.committed_before)
+    }
+
+    /// Halts the node if an entry of the leader's log cannot be in one log with the committed
+    /// entries of this node. Returns `true` in that case.
+    #[cold]
+    pub(super) fn halt_if_contradicted(&mut self, by: EntryId) -> bool {
+        let contradicts = by.index <= self.known_committed()
+            && match self.log.term(by.index) {
+                Some(own) => own != by.term,
+                // The entry is compacted, and terms never fall within a log.
+                None => by.term > self.log.base().term,
+            };
+        if contradicts {
+            self.fault.get_or_insert(Fault::CommittedOverwritten { at: by.index });
+        }
+        contradicts
+    }
+
+    /// Stores the last committed entry, without a sync.
+    #[cold]
+    fn store_commit(&mut self) {
+        self.disk.store_commit_at = self.now + self.settings.election_timeout;
+        // With an earlier term on the disk, the next run could accept a leader that rightly lacks
+        // the entry.
+        if self.is_hard_state_durable()
+            && self.commit > self.disk.committed_before
+            && let Some(term) = self.log.term(self.commit)
+        {
+            self.disk.store.mark_committed(EntryId { index: self.commit, term });
+        }
     }
 
     /// Handles a `Stored` of the leader, and commits what both have stored.
@@ -656,6 +708,14 @@ impl Common {
             );
             self.disk.last_restored = self.push_in_memory(entry);
         }
+        // The mark may be ahead of the durable log. Entries of one term all come from one leader,
+        // so a log that ends in the mark's term leads up to it.
+        let (mark, last) = (recalled.committed, self.log.last());
+        let is_held = self.log.holds(mark) || (mark.term == last.term && mark.index > last.index);
+        mutate!(is_held, CommitNotStored => false);
+        if is_held {
+            self.disk.committed_before = mark.index.min(last.index);
+        }
         Ok(recalled)
     }
 
@@ -715,6 +775,20 @@ impl Raft {
     /// Returns the last log entry that an earlier run of this node has stored.
     pub(crate) fn last_restored(&self) -> Index {
         self.common.disk.last_restored
+    }
+
+    /// Stores the commit index once in each election timeout. Turns are more frequent than that.
+    #[inline(always)]
+    pub(crate) fn store_commit_if_due(&mut self) {
+        if self.common.now >= self.common.disk.store_commit_at {
+            self.common.store_commit();
+        }
+    }
+
+    /// Stores the commit index and seals the log, because the node is about to stop.
+    pub(crate) fn seal(&mut self) {
+        self.common.store_commit();
+        self.common.disk.store.seal();
     }
 
     /// Changes the limit `logBytes`.

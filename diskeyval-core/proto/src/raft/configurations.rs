@@ -9,7 +9,7 @@ use crate::config::Settings;
 use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::small::{SmallMap, SmallSort};
-use crate::types::{Address, Configuration, EntryId, Index, Membership, NodeId};
+use crate::types::{Address, Configuration, EntryId, Index, Membership, NodeId, Seat};
 
 /// The members of the cluster, according to the log and the options, and their addresses.
 #[derive(Clone, Debug, Hash)]
@@ -24,10 +24,20 @@ pub(super) struct KnownMembers {
     pub(super) listed: Vec<(NodeId, Address)>,
     /// The addresses that the members report themselves, including this node.
     pub(super) announced: SmallMap<NodeId, Address>,
-    /// Whether this node may vote and campaign while its log is empty. The engine sets it.
-    pub(super) may_bootstrap: bool,
+    /// The engine sets it.
+    pub(super) by_name: ByName,
     /// Cached, because each turn needs it.
     own_role: OwnRole,
+}
+
+/// The candidates that a node votes for while their logs and its own are empty.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum ByName {
+    Nobody,
+    /// Only the initial member with the lowest id, and never itself. After `init`, that member
+    /// starts the cluster without an election, unless it has the option `bootstrap`.
+    LowestId,
+    Anybody,
 }
 
 /// The role of this node in the configuration that is in force. [`Common::update_voter_status`]
@@ -56,9 +66,14 @@ impl KnownMembers {
                 .iter()
                 .map(|address| (settings.node_id.clone(), address.clone()))
                 .collect(),
-            may_bootstrap: false,
+            by_name: ByName::Nobody,
             own_role: OwnRole::default(),
         }
+    }
+
+    /// Returns `true` for the first of the initial members.
+    pub(super) fn has_lowest_id(&self, id: &NodeId) -> bool {
+        self.initial.first() == Some(id)
     }
 }
 
@@ -144,6 +159,21 @@ impl Common {
             self.known.announced.remove(id);
             self.peers.versions.remove(id);
         }
+    }
+
+    /// Returns the initial members as voters. This node and those that are linked now are admitted.
+    pub(super) fn first_voters(&self) -> Vec<Seat> {
+        let seat = |id: &NodeId| {
+            let bound = if *id == self.id {
+                Some(self.incarnation())
+            } else {
+                self.peers.links.get(id).copied()
+            };
+            let listed = self.known.listed.iter().find(|(listed, _)| listed == id);
+            let address = self.known.announced.get(id).or(listed.map(|(_, address)| address));
+            Seat { id: id.clone(), bound, address: address.cloned() }
+        };
+        self.known.initial.iter().map(seat).collect()
     }
 
     /// Returns the configuration whose votes elect a leader.

@@ -7,6 +7,7 @@ use super::{Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest};
+use crate::raft::repair::fresh::Verdict;
 use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{
     CloseReason, ClusterId, Entry, EntryId, Fault, Incarnation, Index, NodeId, Payload, Term,
@@ -96,20 +97,37 @@ pub(super) fn receive_leader_message(
     debug_assert_eq!(common.leader.as_ref(), Some(from), "only the leader is obeyed");
     common.record_leader_contact(from);
     common.reset_election_timer();
-    match message {
+    let commit = match message {
         LeaderMessage::Append(append) => {
             append_entries(common, from, &append, entries);
             common.contact.on_append(append.commit, common.log.last().index, common.now);
+            append.commit
         }
-        LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
-        LeaderMessage::Stored { index, .. } => common.on_leader_stored(index),
-        LeaderMessage::Heartbeat(heartbeat) => confirm_heartbeat(common, from, &heartbeat),
+        LeaderMessage::Commit { commit, .. } => {
+            common.raise_commit(commit);
+            commit
+        }
+        LeaderMessage::Stored { index, .. } => {
+            common.on_leader_stored(index);
+            Index(0)
+        }
+        LeaderMessage::Heartbeat(heartbeat) => {
+            confirm_heartbeat(common, from, &heartbeat);
+            heartbeat.commit
+        }
         LeaderMessage::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
-        // The engine assembles the snapshot, because it has the state.
         LeaderMessage::Snapshot(chunk) => {
-            common.outbox.snapshots.push(SnapshotMessage::Chunk { from: from.clone(), chunk });
+            let last = chunk.last;
+            // The engine assembles the snapshot, because it has the state.
+            if !common.halt_if_contradicted(last) {
+                common.outbox.snapshots.push(SnapshotMessage::Chunk { from: from.clone(), chunk });
+            }
+            last.index
         }
-        LeaderMessage::Offer { .. } => {}
+        LeaderMessage::Offer { .. } => Index(0),
+    };
+    if common.fresh.is_some() {
+        common.note_leader_commit(commit);
     }
     None
 }
@@ -143,7 +161,11 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         let compacted = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
         match entries.get(compacted - 1) {
             None => {
-                common.set_pending_ack(base.index);
+                let term = entries.last().map_or(append.prev.term, |entry| entry.term);
+                let last = EntryId { index: Index(index.0 + entries.len() as u64), term };
+                if !common.halt_if_contradicted(last) {
+                    common.set_pending_ack(base.index);
+                }
                 return;
             }
             Some(entry) if entry.term != base.term => {
@@ -155,6 +177,9 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         entries.drain(..compacted);
         index = base.index;
     } else if !common.log.holds(append.prev) {
+        if common.halt_if_contradicted(append.prev) {
+            return;
+        }
         // The leader cannot have entries of a higher term at or before that index, so the hint
         // leaves them out.
         let below =
@@ -176,7 +201,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         mutate!(is_duplicate, KeepsWhatConflicts => existing_term.is_some());
         match existing_term {
             _ if is_duplicate => continue,
-            Some(_) if index <= common.commit() => {
+            Some(_) if index <= common.known_committed() => {
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: index });
                 return;
             }
@@ -254,6 +279,8 @@ pub(super) enum Screening {
     PreVoteGranted,
     /// The node has to enter the term of the request, and [`vote`] has to answer.
     NeedsVote,
+    /// The node has waited for absent voters in vain. It has to leap to a later term, and refuse.
+    NeedsLeap,
 }
 
 /// Answers a pre-vote, and refuses a candidate that must not change the term.
@@ -267,6 +294,14 @@ pub(super) fn screen_vote_request(
     if !common.accepts_from(from, incarnation, request.configuration) {
         return Screening::Refused;
     }
+    match common.screen_while_fresh(from, request) {
+        Verdict::Proceed => {}
+        Verdict::Leap => return Screening::NeedsLeap,
+        Verdict::Refuse => {
+            reply(common, from, request, false);
+            return Screening::Refused;
+        }
+    }
     let is_past = request.term < common.term();
     mutate!(is_past, VotesInPastTerm => false);
     let leads = matches!(role, Role::Leader(_));
@@ -276,7 +311,7 @@ pub(super) fn screen_vote_request(
     let is_loyal = has_living_leader && !request.handed_over;
     let is_unfit = is_past || (request.pre && !may_pre_vote(common, from, incarnation, request));
     if is_unfit || is_loyal {
-        if !is_unfit && request.pre && is_eligible(common, request) {
+        if !is_unfit && request.pre && is_eligible(common, from, request) {
             common.election.failover.on_pre_vote_refused(common.now);
         }
         reply(common, from, request, false);
@@ -288,7 +323,7 @@ pub(super) fn screen_vote_request(
         return Screening::NeedsVote;
     }
     // A pre-vote promises nothing.
-    let is_granted = is_eligible(common, request);
+    let is_granted = is_eligible(common, from, request);
     reply(common, from, request, is_granted);
     if is_granted { Screening::PreVoteGranted } else { Screening::Refused }
 }
@@ -301,7 +336,7 @@ pub(super) fn vote(
     request: &VoteRequest,
 ) {
     debug_assert!(request.term <= common.term(), "a node enters a term before it votes in it");
-    let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
+    let granted = is_eligible(common, from, request) && common.may_vote_for(from, incarnation);
     if granted {
         common.cast_vote(from, incarnation);
         common.reset_election_timer();
@@ -310,10 +345,10 @@ pub(super) fn vote(
 }
 
 /// Returns whether the log and the configuration of a candidate allow it to lead.
-fn is_eligible(common: &Common, request: &VoteRequest) -> bool {
+fn is_eligible(common: &Common, from: &NodeId, request: &VoteRequest) -> bool {
     let is_complete = request.last.at_least_as_complete_as(common.log.last());
     mutate!(is_complete, VotesForAnyLog => true);
-    is_complete && common.may_vote_with(request.configuration)
+    is_complete && common.may_vote_with(from, request.configuration)
 }
 
 /// Returns `true` if this node's vote in the requested term is still free for the candidate.
@@ -326,7 +361,7 @@ fn may_pre_vote(
     request.term > common.term() || common.may_vote_for(from, incarnation)
 }
 
-fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
+pub(super) fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
     let term = if granted { request.term } else { common.term() };
     common
         .send_durable_message(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
@@ -350,7 +385,7 @@ mod tests {
         let settings = config.and_then(|config| config.validate()).expect("a good configuration");
         let mut raft = Raft::new(&settings, Incarnation(1), Prng::new(Seed::from_u64(1)));
         raft.begin(Instant::ZERO);
-        raft.allow_bootstrap(true);
+        raft.allow_bootstrap(crate::raft::ByName::Anybody);
         raft.link_up(&id("c"), Incarnation(2));
         raft.link_up(&id("d"), Incarnation(3));
         raft
@@ -461,7 +496,7 @@ mod tests {
     #[test]
     fn without_a_log_a_vote_needs_the_permission_to_bootstrap() {
         let mut raft = voter();
-        raft.allow_bootstrap(false);
+        raft.allow_bootstrap(crate::raft::ByName::Nobody);
         assert_eq!(ask(&mut raft, "c", 1, true, false), (Term(0), false));
         assert_eq!(ask(&mut raft, "c", 1, false, false), (Term(1), false));
     }

@@ -31,6 +31,7 @@ impl Raft {
     /// Handles a new link to a member.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.set_peer_incarnation(peer, incarnation);
+        self.common.count_fresh_wait();
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a snapshot transfer comes seconds after the link to its receiver.
         if self.configuration().has_learners()
@@ -48,6 +49,12 @@ impl Raft {
     /// Handles the end of the link to a member, and drops its open requests.
     pub(crate) fn link_down(&mut self, peer: &NodeId) {
         self.common.peers.on_link_down(peer);
+        self.common.count_fresh_wait();
+        if self.common.log.genesis().is_none() && !self.common.may_campaign() {
+            // The member that starts a cluster closes its links. Until then no leader was due.
+            self.common.election.found_no_leader = false;
+            self.common.reset_election_timer();
+        }
         if let Role::Leader(leader) = &mut self.role {
             leader.link_down(&mut self.common, peer);
         }

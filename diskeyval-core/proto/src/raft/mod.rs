@@ -33,6 +33,7 @@ mod progress;
 mod quorum;
 mod repair;
 mod requester;
+mod restarts;
 mod segments;
 mod settings;
 mod snapshot;
@@ -56,7 +57,9 @@ use candidate::Candidate;
 use common::{Claim, Common};
 use leader::Leader;
 use liveness::failover::FailoverTurns;
+use repair::fresh::{Fresh, Verdict};
 
+pub(crate) use configurations::ByName;
 pub(crate) use feed::LogMismatch;
 pub(crate) use leader::change::ReconfigureError;
 pub(crate) use leader::levels::LevelError;
@@ -104,8 +107,8 @@ enum Transition {
 }
 
 /// The largest accepted distance of a received term from our own. Honest nodes stay far below it:
-/// one election per millisecond would take seven weeks.
-const MAX_TERM_LEAP: u64 = 1 << 32;
+/// that is four billion leaps of fresh voters (`repair/fresh.rs`).
+const MAX_TERM_LEAP: u64 = 1 << 48;
 
 /// The proposal cannot be accepted now: this node does not lead, is transferring leadership, or the
 /// cluster is not bootstrapped.
@@ -137,6 +140,10 @@ impl Raft {
             // of the leader may rely on it.
             self.common.election.leader_contact = Some(now);
             self.common.election.failover.on_restart(now);
+        }
+        if self.common.is_bootstrapped() {
+            let fresh = Fresh::new(self.common.settings.election_timeout);
+            self.common.fresh = Some(alloc::boxed::Box::new(fresh));
         }
     }
 
@@ -209,6 +216,10 @@ impl Raft {
                     &request,
                 ) {
                     follower::Screening::Refused => {}
+                    follower::Screening::NeedsLeap => {
+                        self.leap_and_campaign();
+                        follower::reply(&mut self.common, from, &request, false);
+                    }
                     follower::Screening::PreVoteGranted => self.give_way(from, &request),
                     follower::Screening::NeedsVote => {
                         let is_later = request.term > self.common.term();
@@ -470,6 +481,12 @@ impl Raft {
                 (Role::Candidate(candidate), next)
             }
             Transition::Campaign(handed_over) => {
+                // `count_vote` lets a fresh node get here only if it may proceed, or has to leap.
+                let verdict = common.judge_while_fresh(common.term().next(), common.log.last());
+                if verdict == Verdict::Leap && !handed_over {
+                    let term = common.end_fresh_wait();
+                    common.enter_term(term, None);
+                }
                 let growth = common.patience.end_silence_of_quorum(common.now);
                 common.prolong_election_timer(growth);
                 (Role::Candidate(Candidate::campaign(common, handed_over)), None)
@@ -482,6 +499,7 @@ impl Raft {
                 if matches!(&self.role, Role::Candidate(candidate) if !candidate.is_successor()) {
                     common.metrics.failovers_won += 1;
                 }
+                common.fresh = None;
                 (Role::Leader(alloc::boxed::Box::new(Leader::new(common))), None)
             }
         };
@@ -539,9 +557,15 @@ impl Raft {
         self.common.log.entries(first).take(count)
     }
 
-    /// Sets whether this node may take part in a bootstrap.
-    pub(crate) fn allow_bootstrap(&mut self, allowed: bool) {
-        self.common.known.may_bootstrap = allowed;
+    /// Sets the part that this node may take in a bootstrap.
+    pub(crate) fn allow_bootstrap(&mut self, by_name: ByName) {
+        self.common.known.by_name = by_name;
+    }
+
+    /// Keeps this node from starting elections, or lets it start one at once.
+    pub(crate) fn hold_elections(&mut self, are_held: bool) {
+        self.common.election.is_held = are_held;
+        self.common.hasten_election();
     }
 
     /// Drops a bootstrap that is not committed, because another cluster is already bootstrapped.
@@ -561,11 +585,13 @@ impl Raft {
         }
     }
 
-    /// Continues as the only member after a single-node recovery, without waiting for the lease of
-    /// a previous leader.
-    pub(crate) fn continue_alone(&mut self) {
-        self.common.election.leader_contact = None;
-        self.transition(Transition::Follow(self.common.term(), None));
+    /// Campaigns in the new cluster that this node has installed. No lease of a previous leader
+    /// counts there, and no other voter has data.
+    pub(crate) fn begin_new_cluster(&mut self) {
+        (self.common.election.leader_contact, self.common.fresh) = (None, None);
+        let term = self.common.term().max(self.common.log.last().term);
+        self.transition(Transition::Follow(term, None));
+        self.common.hasten_election();
     }
 
     /// Returns `true` if the node has had links for an election timeout without contact to a

@@ -2,9 +2,12 @@
 
 use alloc::vec::Vec;
 
+use crate::raft::common::Common;
 use crate::raft::log::Log;
-use crate::raft::{Progress, Raft, Role};
-use crate::types::{Configuration, Incarnation, Index, Instant, Metrics, NodeId, RaftRole, Term};
+use crate::raft::{ByName, Progress, Raft, Role};
+use crate::types::{
+    Configuration, Incarnation, Index, Instant, Metrics, NodeId, RaftRole, Seat, Term,
+};
 
 impl Raft {
     pub(crate) fn term(&self) -> Term {
@@ -43,6 +46,14 @@ impl Raft {
     /// Returns `true` if this node belongs to a bootstrapped cluster.
     pub(crate) fn is_bootstrapped(&self) -> bool {
         self.common.is_bootstrapped()
+    }
+
+    /// Returns the first voters, if this fixed member is the one that starts a cluster after
+    /// `init`, and may do so now.
+    pub(crate) fn voters_to_found(&self) -> Option<Vec<Seat>> {
+        let Common { known, id, log, .. } = &self.common;
+        let founds = known.by_name == ByName::LowestId && known.has_lowest_id(id);
+        (founds && log.genesis().is_none()).then(|| self.common.first_voters())
     }
 
     /// Returns `true` if this node leads, or has recently had contact with its leader.

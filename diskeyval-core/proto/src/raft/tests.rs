@@ -26,7 +26,7 @@ fn leader_within(limits: Limits) -> Raft {
     let settings = config.and_then(|config| config.validate()).expect("a good configuration");
     let mut raft = Raft::new(&settings, Incarnation(1), Prng::new(Seed::from_u64(1)));
     raft.begin(Instant::ZERO);
-    raft.allow_bootstrap(true);
+    raft.allow_bootstrap(crate::raft::ByName::Anybody);
     raft.link_up(&id("b"), Incarnation(2));
     raft.link_up(&id("c"), Incarnation(3));
     raft.wake(Instant::ZERO + Duration::from_secs(1));

@@ -18,7 +18,7 @@ use super::digest::Digest;
 use crate::config::{ClientAccess, Limits, Settings};
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
-use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, Scan};
+use crate::kv::{LOCK_WAIT, Backup, BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
     Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError,
     DialId, KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind,
@@ -93,7 +93,9 @@ pub(super) enum RecordedRequest<'i> {
     LookUpRanges(Vec<Bytes>, Vec<RangeQuery>, Read),
     Survey(Bytes),
     ReplyToSurvey(u64, Bytes),
-}
+ /// A `Restore` with its revision, or else an `InitFrom`, that has another wait for locks.
+ WithLockWait(Vec<Bytes>, Option<u64>, Duration),
+ }
 
 fn chunks_of(backup: &Backup) -> Vec<Bytes> {
     BackupStream::new(backup.clone().into_snapshot()).flatten().collect()
@@ -193,6 +195,12 @@ impl<'i> RecordedRequest<'i> {
                 RecordedRequest::Scan(Cow::Borrowed(&scan.range), scan.limit, flags, *read)
             }
             Request::Backup { read } => RecordedRequest::Backup(*read),
+            Request::Restore { backup, above } if backup.lock_wait() != LOCK_WAIT => {
+                RecordedRequest::WithLockWait(chunks_of(backup), Some(*above), backup.lock_wait())
+            }
+            Request::InitFrom { backup } if backup.lock_wait() != LOCK_WAIT => {
+                RecordedRequest::WithLockWait(chunks_of(backup), None, backup.lock_wait())
+            }
             Request::Restore { backup, above } => {
                 RecordedRequest::Restore(chunks_of(backup), *above)
             }
@@ -258,6 +266,13 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::Backup(read) => Request::Backup { read },
             RecordedRequest::Restore(chunks, above) => {
                 Request::Restore { backup: backup_of(&chunks)?, above }
+            }
+            RecordedRequest::WithLockWait(chunks, above, lock_wait) => {
+                let backup = Box::new(backup_of(&chunks)?.with_lock_wait(lock_wait));
+                match above {
+                    Some(above) => Request::Restore { backup, above },
+                    None => Request::InitFrom { backup },
+                }
             }
             RecordedRequest::Init => Request::Init,
             RecordedRequest::InitFrom(chunks) => Request::InitFrom { backup: backup_of(&chunks)? },

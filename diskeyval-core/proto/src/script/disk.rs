@@ -14,6 +14,8 @@ use crate::types::{FileName, OpId};
 #[derive(Default)]
 pub(super) struct Disk {
     directory: Directory,
+ /// A snapshot of the volume.
+ copy: Directory,
     waiting: VecDeque<(OpId, DiskOp)>,
     /// The records of this process run, by number.
     recorded: Vec<(u64, Record)>,
@@ -37,6 +39,14 @@ impl Disk {
             Input::Disk { op, result }
         };
         waiting.drain(..).map(|(op, what)| perform(op, what)).collect()
+    }
+
+    pub(super) fn keep_copy(&mut self) {
+        self.copy = self.directory.clone();
+    }
+
+    pub(super) fn put_back(&mut self) {
+        self.directory = self.copy.clone();
     }
 
     pub(super) fn set_full(&mut self, full: bool) {

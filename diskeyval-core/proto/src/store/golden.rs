@@ -326,6 +326,7 @@ fn stored_files_are_readable() {
     let (recalled, decoder) = recall(&mut folder);
     let last = Entry::new(Term(2), write(3, b"lock", b"node-2"));
     let expected = Recalled {
+        committed: EntryId::default(),
         incarnation: OWN,
         term: Term(2),
         vote: None,

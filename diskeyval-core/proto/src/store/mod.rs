@@ -5,6 +5,7 @@
 //! at every start, so no peer relies on promises of a former process. On a disk, a write is durable
 //! when its flush is synced ([`wal`]). After a restart, [`opening`] recovers the data.
 
+mod commit_mark;
 #[cfg(any(test, feature = "inspect"))]
 pub(crate) mod decode;
 mod describe;
@@ -198,6 +199,11 @@ impl Storage {
     /// one.
     pub(crate) fn forbid_bootstrap(&mut self) {
         self.wal.iter_mut().for_each(|wal| wal.forbid_bootstrap());
+    }
+
+    /// Stores the last committed entry, without a sync.
+    pub(crate) fn mark_committed(&mut self, entry: EntryId) {
+        self.wal.iter_mut().for_each(|wal| wal.mark_committed(entry));
     }
 
     /// Returns since when data has waited for a disk that finishes nothing.

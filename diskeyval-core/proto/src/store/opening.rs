@@ -27,15 +27,15 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::describe;
 use super::directory::Directory;
 use super::fold::Fold;
-use super::format::Written;
+use super::format::{Salt, Written};
 use super::ops::tell;
 use super::repeat::{first_to_repeat, worth_of};
 use super::superblock::{self, Mark, Names};
 use super::verdict::{Chain, Scanned, find_chain};
 use super::wal::{Found, Wal};
+use super::{commit_mark, describe};
 use crate::io::{DiskDone, DiskError, DiskOp};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::FileName;
@@ -65,6 +65,8 @@ pub(crate) struct Opening {
     scanned: Vec<Scanned>,
     strays: Vec<FileName>,
     snapshot_is_read: bool,
+    /// The entry in the commit mark; zero without one.
+    committed: EntryId,
     chain: Option<Chain>,
     wal: Option<Wal>,
     recalled: Option<Recalled>,
@@ -112,6 +114,8 @@ pub(crate) struct Recalled {
     pub(crate) base: EntryId,
     /// The entries after it.
     pub(crate) entries: Vec<Bytes>,
+    /// An entry that was known to be committed, or zero. The log may end before it.
+    pub(crate) committed: EntryId,
     /// Whether the storage was created now.
     pub(crate) is_new: bool,
     /// Whether the storage replaces damaged storage.
@@ -127,6 +131,7 @@ impl Opening {
             scanned: Vec::new(),
             strays: Vec::new(),
             snapshot_is_read: false,
+            committed: EntryId::default(),
             chain: None,
             wal: None,
             recalled: None,
@@ -290,7 +295,7 @@ impl Opening {
             return self.nothing("there is none, and there are other files");
         }
         self.step = Step::Superblock;
-        self.directory.read(FileName::Superblock, 0, superblock::SIZE);
+        self.directory.read(FileName::Superblock, 0, commit_mark::END);
         Ok(())
     }
 
@@ -357,6 +362,7 @@ impl Opening {
             return self.resume_reset(names);
         }
         self.check_files(&names)?;
+        self.committed = commit_mark::decode(bytes, Salt(names.salt)).unwrap_or_default();
         self.directory.names = Some(names);
         self.read_next_unnamed(0)
     }
@@ -545,6 +551,7 @@ impl Opening {
             vote: fold.vote.clone(),
             base,
             entries: entries.unwrap_or_default(),
+            committed: self.committed,
             is_new: names.segments.is_empty(),
             is_reset: names.mark == Mark::Anew,
         });

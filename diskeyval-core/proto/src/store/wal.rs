@@ -20,6 +20,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::commit_mark;
 use super::format::{FlushNumber, HEADER, Head, Salt, Written, blocks, encode};
 use super::ops::{Ops, first_slot, naming};
 use super::snapshot::Writer;
@@ -59,6 +60,10 @@ pub(super) struct Wal {
     queue: Queue,
     flight: Option<Flight>,
     seal: Seal,
+    /// The entry that this process has last written as committed.
+    marked: EntryId,
+    /// That write is not complete yet.
+    is_marking: bool,
     snapshot: SnapshotFile,
     /// Since when there is data that cannot be written.
     stuck_since: Option<Instant>,
@@ -174,6 +179,7 @@ enum Purpose {
     SnapshotEnd(u64),
     Removal,
     TakenAway,
+    CommitMark,
     Scrub,
     /// An empty read, at which the host checks its directory.
     DirectoryCheck,
@@ -302,6 +308,8 @@ impl Wal {
             },
             flight: None,
             seal: Seal { sealed: false, wants_seal: false, idle_since: now },
+            marked: EntryId::default(),
+            is_marking: false,
             snapshot: SnapshotFile { writing: None, snapshot_busy: 0 },
             stuck_since: None,
             advanced_at: now,
@@ -361,6 +369,17 @@ impl Wal {
         self.superblock.target.mark = Mark::Anew;
     }
 
+    /// Writes the commit mark, unless it is unchanged, or the disk still has the last one to write.
+    pub(super) fn mark_committed(&mut self, entry: EntryId) {
+        if entry == self.marked || self.is_marking || self.fault.is_some() {
+            return;
+        }
+        (self.marked, self.is_marking) = (entry, true);
+        let parts = alloc::vec![commit_mark::encode(entry, self.salt)];
+        let write = DiskOp::Write { file: FileName::Superblock, at: commit_mark::START, parts };
+        self.ops.ask(write, Purpose::CommitMark);
+    }
+
     /// Returns since when a flush has been in progress, or could not be started, while the disk has
     /// finished nothing before it.
     pub(super) fn busy_since(&self) -> Option<Instant> {
@@ -379,7 +398,7 @@ impl Wal {
 
     /// Returns whether everything is durable, and followed by a seal.
     pub(super) fn is_sealed(&self) -> bool {
-        self.seal.sealed && self.queue.fresh.is_empty() && self.flight.is_none()
+        self.seal.sealed && self.queue.fresh.is_empty() && self.flight.is_none() && !self.is_marking
     }
 
     /// Requests a seal as soon as possible.

@@ -64,6 +64,8 @@ struct ClientLink {
     key: Option<ClientKey>,
     /// What it understands, as far as its hello has shown.
     release: Release,
+    /// It would take this cluster for a successor of any other (`previous.rs`).
+    may_be_misled: bool,
     /// What operators know its process by, in its own words.
     process: Option<String>,
     /// The entry of the members that it knows.
@@ -92,6 +94,7 @@ impl ClientLink {
             name: name.to_string(),
             key: None,
             release: Release::Previous,
+            may_be_misled: false,
             process: None,
             members: Index(0),
             refused_bytes: 0,
@@ -131,10 +134,13 @@ impl ClientLink {
                 self.answers.pop_front_if(|next| !matches!(next, Queued::State(_)))
         {
             self.waiting -= queued.bytes();
-            let Some(message) = queued.into_message() else { continue };
+            let Some(mut message) = queued.into_message() else { continue };
             match self.release {
                 Release::Present => wire::write_client(&mut self.out, message),
                 Release::Previous => {
+                    if self.may_be_misled {
+                        previous::hide_revision(&mut message);
+                    }
                     previous::write_client(&mut self.out, message, self.feed.is_some());
                 }
             }
@@ -413,6 +419,7 @@ impl Transport {
         let Some(link) = self.clients.links.get_mut(&conn) else { return Ok(()) };
         let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
         link.key = Some(key);
+        link.may_be_misled = previous::is_false_successor(Some(cluster), link.release);
         link.decoder
             .set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
         let mut members = Vec::new();

@@ -219,8 +219,9 @@ impl Transport {
                 (Err(_), None) => PeerState::Silence,
             };
         }
+        self.note_cluster(&hello.node, None, hello.cluster);
         checked?;
-        if self.peers.get(&link.who).is_none_or(|peer| peer.is_provisional) {
+        if self.peers.get(&hello.node).is_none_or(|peer| peer.is_provisional) {
             self.accept_provisional(hello)?;
         }
         let Some(link) = self.links.get_mut(&conn) else { return Err(CloseReason::OutOfPlace) };

@@ -7,6 +7,7 @@
 //! | a goodbye | a sentence, which the receiver compares | `goodbyes.rs` |
 //! | a refusal | a sentence, or one of two messages of its own | `refusals.rs` |
 //! | a status | three structs with fixed fields | `status.rs` |
+//! | a cluster that `init` has started | taken for a successor, by its revisions | this one |
 
 mod goodbyes;
 mod refusals;
@@ -16,6 +17,8 @@ use bytes::BytesMut;
 
 use super::client_wire::{CLIENT_VERSIONS, ClientMessage, ClientReply};
 use super::wire::{self, VERSIONS};
+use crate::mutants::{Mutant, is};
+use crate::types::ClusterId;
 pub(super) use goodbyes::{reason_of, sentence_of};
 pub(super) use refusals::{OutOfMemory, Rejected, refused, unable};
 pub(super) use status::PackedStatus;
@@ -37,6 +40,23 @@ impl Release {
     /// Returns the release of a version of clients and observers.
     pub(crate) fn of_client(version: u16) -> Release {
         if version < CLIENT_VERSIONS.1 { Release::Previous } else { Release::Present }
+    }
+}
+
+/// Returns `true` if clients and observers of another cluster would wrongly turn to this one.
+pub(super) fn is_false_successor(cluster: Option<ClusterId>, release: Release) -> bool {
+    release == Release::Previous && cluster.is_some_and(ClusterId::is_tagged)
+}
+
+/// Keeps a client from following such a cluster. It asks for the revision by question 0, and uses
+/// that number for nothing else.
+#[cold]
+pub(super) fn hide_revision(message: &mut ClientMessage) {
+    if is(Mutant::QuestionZeroIsAnswered) {
+        return;
+    }
+    if let ClientMessage::Answer { question: 0, applied, .. } = message {
+        *applied = 0;
     }
 }
 

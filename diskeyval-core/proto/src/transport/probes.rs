@@ -277,7 +277,17 @@ impl Transport {
             cluster: self.hello.cluster,
             ..details.introduction.placement.take().unwrap_or_default()
         };
-        let intent = details.introduction.intent;
+        // Another cluster takes an observer for a member. Only a restored directory reads on to
+        // this frame, and 0.2.0, which does not know it, has closed the connection by then.
+        let is_foreign = matches!(
+            self.links.get(&conn).map(|link| &link.phase),
+            Some(Phase::AwaitProbe { said: Some(said), .. })
+                if said.0.is_of_another_cluster_than(&self.own_probe())
+        );
+        let intent = match self.is_outside && is_foreign {
+            true => Intent::Observe,
+            false => details.introduction.intent,
+        };
         let Some(link) = self.links.get_mut(&conn) else { return };
         wire::write_probe_details(&mut link.out, details);
         wire::write_service(&mut link.out, Service::Placement(placement), &[]);
@@ -317,6 +327,7 @@ impl Transport {
             self.links.remove(&conn);
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }
+        self.note_cluster(from, None, said.cluster());
         self.note_data(from, &said, None);
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
             replicas.on_probe_from_member(from, cluster, self.now);
@@ -382,10 +393,10 @@ impl Transport {
     }
 
     fn heeds_intents(&self) -> bool {
-        self.is_blank()
-            && self
-                .discovery()
-                .is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)
+        let waits_for_init = self
+            .discovery()
+            .is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending);
+        self.lookout.is_some() || (self.is_blank() && waits_for_init)
     }
 
     /// Takes the last frame of an answer.
@@ -424,6 +435,9 @@ impl Transport {
         introduction: Introduction,
     ) {
         let is_ours = self.is_ours(&said);
+        let observes = introduction.intent == Intent::Observe;
+        mutate!(observes, ObserversAreRivals => false);
+        let member_of = said.cluster().filter(|_| !observes);
         let Some(replicas) = &mut self.replicas else { return };
         if !is_ours && replicas.is_probe_of_unlisted(dial) {
             return self.probe_failed(dial, &"it is not listed, and belongs to another cluster");
@@ -433,9 +447,11 @@ impl Transport {
         else {
             return;
         };
+        self.note_cluster(&id, Some(&address), member_of);
         if !is_ours || id == self.hello.node {
             return;
         }
+        let Some(replicas) = &self.replicas else { return };
         if is(Mutant::ProbedAddressUnused) {
             return;
         }

@@ -99,7 +99,7 @@ impl Transport {
         // A node that no entry names yet depends on the leader that sends it the log, and that
         // leader may have joined after these members.
         let is_new = members.member(&self.hello.node).is_none() && self.hello.named.is_none();
-        if is_new && self.peers.len() <= MAX_PROVISIONAL {
+        if (is_new && self.peers.len() <= MAX_PROVISIONAL) || self.lookout.is_some() {
             return;
         }
         let is_out = |id: &NodeId, peer: &Peer| {

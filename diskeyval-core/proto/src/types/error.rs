@@ -117,11 +117,12 @@ pub enum Refusal {
     Damaged(Damage),
     /// The cluster ended the session of this node before the write was applied.
     SessionEnded,
-    /// The cluster takes no such write yet. Only during an upgrade: the first write of a new kind
-    /// is refused unless the leader knows that every member understands it.
+    /// The cluster takes no such write yet. During an upgrade, the first write of a new kind is
+    /// refused unless the leader knows that every member understands it. After a restore or a
+    /// recovery, locks are refused for a minute; `lock` and `campaign` wait through that.
     #[doc(alias = "upgrade")]
     NotYet {
-        /// The nodes that are in the way, and why.
+        /// What is in the way.
         why: String,
     },
     /// An addition or an append cannot take effect on the keys as they are. Nothing of its
@@ -303,11 +304,7 @@ impl fmt::Display for Refusal {
                 write!(f, "this node does not vote, replicate or serve: {damage}")
             }
             Refusal::SessionEnded => f.write_str("the cluster has ended this node's session"),
-            Refusal::NotYet { why } => write!(
-                f,
-                "this cluster takes no such request yet: {why}; finish the upgrade of all nodes, \
-                 and try again"
-            ),
+            Refusal::NotYet { why } => write!(f, "this cluster takes no such request yet: {why}"),
             Refusal::BadBatch { why } | Refusal::NotApplied { why } => f.write_str(why),
             Refusal::BadTtl { given } => {
                 write!(f, "a time to live of {given:?} is not possible: use 10 ms to 10 years")

@@ -1,11 +1,16 @@
-//! Where the revisions of a recovered or restored cluster begin: above all that any former cluster
-//! has used.
+//! Where the revisions of a new cluster begin: above all that any former cluster has used.
 //!
-//! No revision exceeds a ceiling that rises with the date, faster than a cluster can write. A
-//! restore knows nothing of the time after its backup, so it begins at the ceiling. So does each
-//! recovery after that. Until then a recovery only leaps, which keeps the numbers short.
+//! No revision exceeds a ceiling that rises with the date, faster than a cluster can write. Neither
+//! `init` nor a restore nor a recovery knows how far a former cluster has got, so all begin at the
+//! ceiling. Only clusters that start by themselves, as for tests, count from 1.
+//!
+//! So high revisions do not show that a cluster has the data of a former one. A cluster that `init`
+//! has started empty has a *tag* in its id, and nobody turns to it from another cluster.
 
 use core::time::Duration;
+
+use super::ClusterId;
+use crate::mutants::mutate;
 
 /// No cluster commits this many entries while one of its nodes is disconnected, or after the
 /// readable part of that node's log.
@@ -25,31 +30,39 @@ pub fn revision_ceiling(date: Duration) -> u64 {
         .saturating_add(BASE)
 }
 
-/// How a new cluster comes about, and the date if it is known.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Succession {
-    Recovery(Option<Duration>),
-    Restore(Option<Duration>),
+/// Returns the first revision of a new cluster, given the last one that is known, and the date. If
+/// a clock is or was wrong, only a leap is left.
+pub(crate) fn first_revision(last: u64, date: Option<Duration>) -> Option<u64> {
+    date.map(revision_ceiling).filter(|ceiling| *ceiling > last).or(last.checked_add(LEAP))
 }
 
-impl Succession {
-    /// Returns the first revision, given the last one that is known. If a clock is or was wrong,
-    /// only the leap is left.
-    pub(crate) fn first_revision(self, last: u64) -> Option<u64> {
-        let (Succession::Recovery(date) | Succession::Restore(date)) = self;
-        let leap = last.checked_add(LEAP)?;
-        Some(match (self, date.map(revision_ceiling).filter(|ceiling| *ceiling > last)) {
-            (Succession::Recovery(_), _) if leap < BASE => leap,
-            (_, Some(ceiling)) => ceiling,
-            (_, None) => leap,
-        })
+/// Returns `true` if a difference of revisions is that between two clusters, or between a cluster
+/// and an empty node. It counts no entries then.
+pub(crate) fn is_leap(difference: u64) -> bool {
+    difference >= LEAP
+}
+
+/// The lowest 32 bits of the id of a cluster that `init` has started empty: `init` in ASCII.
+const TAG: u128 = 0x696e_6974;
+const TAG_BITS: u128 = u32::MAX as u128;
+
+impl ClusterId {
+    /// Returns this id with the tag.
+    pub(crate) fn tagged(self) -> ClusterId {
+        let tagged = ClusterId(self.0 & !TAG_BITS | TAG);
+        mutate!(tagged, InitHasNoTag => self);
+        tagged
+    }
+
+    pub(crate) fn is_tagged(self) -> bool {
+        self.0 & TAG_BITS == TAG
     }
 }
 
-/// Returns `true` if another cluster at the revision `other` was recovered or restored later than
-/// the cluster at `own` began.
-pub(crate) fn is_successor(other: u64, own: u64) -> bool {
-    other / LEAP > own / LEAP || own >= BASE && other > own
+/// Returns `true` if another cluster, which is at the revision `other`, was recovered or restored
+/// later than the cluster at `own` began.
+pub(crate) fn is_successor(cluster: ClusterId, other: u64, own: u64) -> bool {
+    !cluster.is_tagged() && (other / LEAP > own / LEAP || own >= BASE && other > own)
 }
 
 #[cfg(test)]
@@ -84,16 +97,15 @@ mod tests {
                 first = match (nth < released, restores) {
                     (true, true) => backup.max(date.as_secs() << 20) + LEAP,
                     (true, false) => held + LEAP,
-                    (false, true) => {
-                        Succession::Restore(Some(date)).first_revision(backup).expect("a revision")
-                    }
-                    (false, false) => {
-                        Succession::Recovery(Some(date)).first_revision(held).expect("a revision")
-                    }
+                    (false, true) => first_revision(backup, Some(date)).expect("a revision"),
+                    (false, false) => first_revision(held, Some(date)).expect("a revision"),
                 };
                 if nth >= released {
                     prop_assert!(first > highest);
-                    prop_assert!(is_successor(first, held) && !is_successor(held, first));
+                    let (plain, tagged) = (ClusterId(7), ClusterId(7).tagged());
+                    prop_assert!(is_successor(plain, first, held));
+                    prop_assert!(!is_successor(plain, held, first));
+                    prop_assert!(!is_successor(tagged, first, held));
                     prop_assert!(first < 1 << 53);
                 }
             }
@@ -101,13 +113,11 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_recovery_keeps_revisions_short_and_a_wrong_clock_leaves_the_leap() {
-        assert_eq!(Succession::Recovery(Some(TODAY)).first_revision(7), Some(LEAP + 7));
-        let (restored, early) = (revision_ceiling(TODAY), Some(Duration::ZERO));
-        for next in
-            [Succession::Recovery(early), Succession::Restore(early), Succession::Restore(None)]
-        {
-            assert_eq!(next.first_revision(restored), Some(restored + LEAP));
+    fn a_wrong_clock_leaves_the_leap() {
+        let restored = revision_ceiling(TODAY);
+        assert_eq!(first_revision(7, Some(TODAY)), Some(restored));
+        for date in [Some(Duration::ZERO), None] {
+            assert_eq!(first_revision(restored, date), Some(restored + LEAP));
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use diskeyval_core::{ClusterId, EntryId, NodeId};
 use diskeyval_proto::Record;
+use diskeyval_proto::inspect::What;
 use diskeyval_proto::internal::SmallMap;
 
 use super::clients::Clients;
@@ -34,6 +35,8 @@ pub(super) struct Clusters {
     at_welcome: SmallMap<(usize, u64), usize>,
     /// The nodes that were asked to force a new cluster.
     was_asked: Vec<bool>,
+    /// The empty state that each node has last begun to install after `init`.
+    founded: SmallMap<usize, (EntryId, What)>,
 }
 
 impl Clusters {
@@ -47,6 +50,7 @@ impl Clusters {
             of_clients: SmallMap::new(),
             at_welcome: SmallMap::new(),
             was_asked: vec![false; nodes],
+            founded: SmallMap::new(),
         }
     }
 
@@ -140,9 +144,26 @@ impl Clusters {
         self.of[node] = self.home[node];
     }
 
+    /// Records that a node installs the empty state with which `init` starts a cluster.
+    pub(super) fn founds(&mut self, node: usize, first: (EntryId, What)) {
+        self.founded.insert(node, first);
+    }
+
+    /// Lets the cluster of a node begin, if the snapshot that it has stored is that state.
+    fn begin_if_founded(&mut self, node: usize, base: EntryId) {
+        let Some((_, genesis)) = self.founded.get(&node).filter(|(first, _)| *first == base) else {
+            return;
+        };
+        let Cluster { facts, clients, .. } = &mut self.clusters[self.of[node]];
+        if facts.committed_at(base).is_none() && facts.begin_at(base, genesis.clone()) {
+            clients.store.begin_after(base.index.0 - 1);
+        }
+    }
+
     /// Handles that a running node has replaced its log by a snapshot, which may be the start of a
     /// new cluster.
     pub(super) fn replaces_log(&mut self, node: usize, base: EntryId, findings: &mut Findings) {
+        self.begin_if_founded(node, base);
         let facts = &self.clusters[self.of[node]].facts;
         let is_alone = self.was_asked[node] && facts.committed_at(base).is_none();
         let Some(life) = facts.life(node).filter(|_| is_alone) else { return };
@@ -156,6 +177,7 @@ impl Clusters {
             Record::Base { last } => Some(*last),
             _ => None,
         });
+        base.into_iter().for_each(|base| self.begin_if_founded(node, base));
         let knows = |era: &Cluster| base.is_some_and(|base| era.facts.committed_at(base).is_some());
         let life = incarnation(kept).filter(|_| self.was_asked[node]);
         // Two nodes that force new clusters from equal logs begin with the same entry. A node that

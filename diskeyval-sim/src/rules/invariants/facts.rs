@@ -337,8 +337,9 @@ impl Facts {
         let pending = self.nodes[at].pending.iter().map(|(_, image)| *image);
         let mut known = core::iter::once(durable).chain(pending);
         let fits = |image: &Image| {
-            (image.term, image.vote) == (found.term, found.vote)
-                && !self.tree.holds(image.last, base)
+            // A node that starts a cluster after `init` takes the term of its first state.
+            let founds = image.term == 0 && found.vote.is_none() && self.tree.index(base) == self.origin + 1;
+            ((image.term, image.vote) == (found.term, found.vote) || founds) && !self.tree.holds(image.last, base)
         };
         known.find(fits).filter(|_| found.last == base)
     }

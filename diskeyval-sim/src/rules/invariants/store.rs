@@ -193,6 +193,12 @@ impl StoreModel {
     ) {
         self.applied = revision;
         self.seats = vec![alone];
+        self.expiries.protect_locks();
+    }
+
+    /// Continues without entries up to this revision, where the log of a new cluster begins.
+    pub(crate) fn begin_after(&mut self, revision: u64) {
+        self.applied = revision;
     }
 
     /// Returns the write of the last entry, if that had no effect because its session had declared

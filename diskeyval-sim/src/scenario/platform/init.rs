@@ -3,9 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{
-    Answer, Backup, BackupReader, Command, Error, Read, Refusal, Request, Ticket,
-};
+use diskeyval_core::{Answer, Backup, Command, Error, Read, Refusal, Request, Ticket};
 use diskeyval_proto::internal::Decision;
 
 use super::{Checked, MS, Platform, SECOND};
@@ -32,6 +30,9 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.init(platform.world.node_of(replicas[0]), Request::Init, SECOND * 60);
     platform.mend(0)?;
     let saved = if has_backups { Some(save(platform, replicas[0])?) } else { None };
+    if let Some(saved) = saved.as_ref().filter(|_| platform.world.variants.returns.is_some()) {
+        return restore_beside_observers(platform, saved);
+    }
     let nodes: Vec<usize> =
         replicas.iter().map(|replica| platform.world.node_of(*replica)).collect();
     platform.world.lose_all_volumes(&nodes);
@@ -40,6 +41,24 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.start_all(&replicas);
     wait_for_operator(platform)?;
     start(platform, saved.as_ref())
+}
+
+/// O4: all members are lost, and a new replica starts from a restored directory. The observers of
+/// the former cluster are no obstacle, since they turn to the new one only once it serves.
+fn restore_beside_observers(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
+    let members = platform.mended_members(0).unwrap_or_default();
+    platform.delete_all(&members);
+    platform.outlast()?;
+    let restored = platform.add(1)[0];
+    let node = platform.world.node_of(restored);
+    platform.world.restore(node, (*saved.backup).clone())?;
+    platform.world.start_replica(restored);
+    let limit = platform.discovery.patience() * 2 + SECOND * 5;
+    platform.wait_by("O4", limit, SECOND / 4, "a restored replica serves", |platform| {
+        Ok(platform.leader(0) == Some(restored))
+    })?;
+    platform.world.coverage.count("returns: a restore beside observers");
+    platform.mend(0)
 }
 
 /// Lets replicas that have just started wait: hardly, or for long, and perhaps after a call that
@@ -145,40 +164,29 @@ fn check_answers(platform: &Platform<'_, '_>, calls: &[Ticket]) -> Checked {
     }
 }
 
-fn ask(platform: &mut Platform<'_, '_>, node: usize, request: Request) -> Checked<Option<Answer>> {
-    let ticket = platform.world.ask(node, request, SECOND * 5);
-    platform
-        .world
-        .run(platform.world.now + SECOND * 6, |world| world.own_answer(ticket).is_some())?;
-    Ok(platform.world.own_answer(ticket).cloned())
-}
-
 fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     let node = platform.world.node_of(replica);
-    ask(platform, node, Request::Write(Command::set(SAVED, "yes")))?;
-    let Some(Answer::Backup(Ok(stream))) =
-        ask(platform, node, Request::Backup { read: Read::Linearizable })?
-    else {
-        return Err(platform.stuck("a backup is made"));
-    };
-    let mut reader = BackupReader::default();
-    stream.flatten().for_each(|chunk| reader.push(&chunk).expect("a node has made it"));
+    platform.world.call(node, Request::Write(Command::set(SAVED, "yes")), SECOND * 5)?;
+    let backup = Box::new(platform.world.back_up(node, Duration::ZERO)?);
     // The cluster goes on after its backup.
     platform.pause(SECOND)?;
     let last_revision = platform.world.vitals(node).map_or_default(|vitals| vitals.last.index.0);
-    Ok(Saved { backup: Box::new(reader.finish().expect("it is whole")), last_revision })
+    Ok(Saved { backup, last_revision })
 }
 
-/// Checks that the cluster is either empty and counts from 1, or has the backup and higher
-/// revisions than the former one.
+/// Checks that the cluster is either empty, or has the backup and higher revisions than the former
+/// one.
 fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
     let decisions = || platform.world.fleet.decisions.iter().map(|(_, decision)| decision);
     let was_restored = decisions().any(|decision| matches!(decision, Decision::Restores(_)));
     let may_be_empty = decisions().any(|decision| matches!(decision, Decision::Bootstraps(_)));
     for replica in platform.world.running(0) {
         let node = platform.world.node_of(replica);
-        let Some(Answer::Viewed(Ok(view))) =
-            ask(platform, node, Request::ViewWith { read: Read::Linearizable })?
+        let Some(Answer::Viewed(Ok(view))) = platform.world.call(
+            node,
+            Request::ViewWith { read: Read::Linearizable },
+            SECOND * 5,
+        )?
         else {
             continue;
         };

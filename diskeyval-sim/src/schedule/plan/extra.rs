@@ -6,6 +6,7 @@
 
 mod kinds;
 mod parameter;
+mod returns;
 mod scenario;
 
 use core::fmt;
@@ -17,6 +18,7 @@ use super::{Deed, Target, What};
 use crate::schedule::faults::Fault;
 use kinds::kinds;
 pub(crate) use parameter::{Group, Place};
+pub(crate) use returns::Return;
 pub(crate) use scenario::Scenario;
 
 const SHORT: core::ops::RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(1);
@@ -199,6 +201,8 @@ kinds! {
         /// The programs with counts, additions and appends run in place of those with locks. They
         /// begin `after` a time.
         Ranges = "ranges" { after: Duration },
+        /// Data comes back from the past, in a `case` that takes the place of both phases.
+        Returns = "returns" { case: Return },
     }
 }
 
@@ -246,6 +250,14 @@ impl ExtraSetting {
     pub(crate) fn ranges_after(deeds: &[Deed]) -> Option<Duration> {
         ExtraSetting::all_of(deeds).find_map(|setting| match setting {
             ExtraSetting::Ranges { after } => Some(after),
+            _ => None,
+        })
+    }
+
+    /// Returns what comes back from the past, if a plan is about that.
+    pub(crate) fn returns(deeds: &[Deed]) -> Option<Return> {
+        ExtraSetting::all_of(deeds).find_map(|setting| match setting {
+            ExtraSetting::Returns { case } => Some(case),
             _ => None,
         })
     }

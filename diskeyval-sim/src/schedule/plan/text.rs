@@ -14,7 +14,7 @@ use core::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
 
-use super::extra::{Extra, ExtraFault, ExtraSetting};
+use super::extra::{Extra, ExtraFault, ExtraSetting, Return, Scenario};
 use super::{
     Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target,
     Targets, What,
@@ -280,6 +280,7 @@ impl Plan {
     pub fn check(&self) -> Result<(), String> {
         self.setting.check()?;
         self.check_discovery()?;
+        self.check_returns()?;
         self.check_nodes()
     }
 
@@ -304,6 +305,23 @@ impl Plan {
             ));
         }
         Ok(())
+    }
+
+    fn check_returns(&self) -> Result<(), String> {
+        let Some(case) = ExtraSetting::returns(&self.deeds) else { return Ok(()) };
+        let scenario = Discovery::of(self).map(|discovery| discovery.scenario);
+        let has_its_nodes = match case {
+            Return::Observers => scenario == Some(Scenario::Init),
+            _ => scenario.is_none() && self.setting.nodes == 3,
+        };
+        let has_backups = ExtraSetting::all_of(&self.deeds)
+            .any(|setting| setting == ExtraSetting::Init { backups: true });
+        if has_its_nodes && has_backups && !self.setting.memory {
+            return Ok(());
+        }
+        Err("`returns` needs disks, `init backups yes`, and three nodes with fixed peers; the case \
+             `observers` needs discovery with the scenario `init`"
+            .into())
     }
 
     fn check_nodes(&self) -> Result<(), String> {

@@ -85,11 +85,13 @@ impl Handle {
         name: impl IntoBytes,
         ttl: Duration,
     ) -> Result<Option<Lock>, Error> {
-        let Some(Entered { mut lease, place, revision, .. }) =
-            self.enter_queue(&name.into_bytes(), ttl, true).await?
-        else {
-            return Ok(None);
-        };
+        let Entered { mut lease, place, revision, .. } =
+            match self.enter_queue(&name.into_bytes(), ttl, true).await {
+                Ok(Some(entered)) => entered,
+                // After a restore, a holder from the former cluster may have the lock.
+                Ok(None) | Err(Error::Refused(Refusal::NotYet { .. })) => return Ok(None),
+                Err(error) => return Err(error),
+            };
         let is_lost = lease.is_lost();
         mutate!(is_lost, LossUnnoticed => false);
         if is_lost {
@@ -121,7 +123,7 @@ impl Handle {
         limit: WaitLimit<'_>,
     ) -> Result<Option<Lock>, Error> {
         for _ in 0..MAX_REQUEUES {
-            let Some(mut entered) = self.enter_queue(name, ttl, false).await? else {
+            let Some(mut entered) = self.enter_after_pause(name, ttl, limit).await? else {
                 continue;
             };
             match self.wait_in_queue(&mut entered, limit).await {
@@ -133,6 +135,25 @@ impl Handle {
             }
         }
         Err(Refusal::LeaseEnded.into())
+    }
+
+    /// Enters the queue. A restored cluster grants no lock at first, which fails only a caller that
+    /// waits no longer.
+    async fn enter_after_pause(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        limit: WaitLimit<'_>,
+    ) -> Result<Option<Entered>, Error> {
+        loop {
+            let entered = self.enter_queue(name, ttl, false).await;
+            let left = limit.end.map_or(Duration::MAX, |end| end.since(self.now()));
+            let is_paused = matches!(entered, Err(Error::Refused(Refusal::NotYet { .. })));
+            if !is_paused || left.is_zero() || limit.has_left() {
+                return entered;
+            }
+            self.sleep(left.min(CALLER_POLL_INTERVAL)).await;
+        }
     }
 
     /// Waits until no key is before the own one. Returns `false` if the caller waits no longer.

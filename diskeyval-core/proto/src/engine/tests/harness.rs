@@ -10,7 +10,7 @@ use crate::engine::Engine;
 use crate::io::{Answer, DiskError, DiskOp, Effect, Event, Input, Request};
 use crate::prng::Seed;
 use crate::store::folder::Folder;
-use crate::types::{Command, Error, Fault, Instant, Ticket};
+use crate::types::{Command, DialError, Error, Fault, Instant, Ticket};
 
 /// An engine, its directory, and its output.
 #[derive(Debug)]
@@ -132,6 +132,16 @@ impl Node {
             self.settle();
         }
         self.now = end;
+        self.settle();
+    }
+
+    /// Refuses all dials so far, as the machines of dead peers do.
+    pub(crate) fn refuse_dials(&mut self) {
+        for effect in self.links.extract_if(.., |effect| matches!(effect, Effect::Dial { .. })) {
+            if let Effect::Dial { dial, .. } = effect {
+                self.inputs.push(Input::DialFailed { dial, why: DialError::Refused });
+            }
+        }
         self.settle();
     }
 

@@ -47,6 +47,7 @@ impl Engine {
                     self.effects.push_back(Effect::Event(Event::Removed));
                 }
             }
+            Delivery::Starting(peer) => self.raft.on_peer_starting(&peer),
             Delivery::Receiving(from) => self.raft.record_traffic(&from),
             Delivery::Raft(from, message) => {
                 if let Received::DurableMessage(message) = &message {

@@ -32,6 +32,7 @@ impl Engine {
             | Phase::Stopped
             | Phase::Halted(_) => {
                 self.repair_corruption();
+                self.raft.store_commit_if_due();
                 self.raft.store_mut().take_ops()
             }
         };

@@ -22,9 +22,7 @@ use crate::kv::Backup;
 use crate::mutants::{Mutant, is};
 use crate::requests::PendingRequests;
 use crate::transport::{PeerState, Service, Transport};
-use crate::types::{
-    Asker, Decision, Doubt, Error, Instant, NodeId, Refusal, Standing, is_successor,
-};
+use crate::types::{Asker, Decision, Doubt, Error, Instant, NodeId, Refusal, Standing, is_leap};
 
 /// The most calls that wait at one node.
 const MAX_CALLS: usize = 16;
@@ -201,7 +199,9 @@ impl Engine {
         let forbidden =
             forbidden.into_iter().find_map(|(applies, why)| (is_open && applies).then_some(why));
         // Only its own log shows a call whether the cluster is the empty one that it has permitted.
-        let is_restored = is_successor(self.raft.log().last().index.0, 0);
+        let log = self.raft.log();
+        let is_restored = is_leap(log.last().index.0)
+            && log.genesis().is_some_and(|genesis| !genesis.cluster.is_tagged());
         let has_data = self.raft.is_bootstrapped();
         let has_met_cluster = |call: &Call| if call.has_permitted { has_data } else { exists };
         let has_ended =
@@ -230,7 +230,7 @@ impl Engine {
                 None => call.refuse(why, requests),
             }
         }
-        if self.inits.calls.is_empty() && !self.recovery.is_under_way() {
+        if self.inits.calls.is_empty() && !self.is_installing_backup() {
             self.set_intent(Intent::Nothing);
         }
     }
@@ -254,8 +254,12 @@ impl Engine {
         is_reported || self.raft.is_bootstrapped()
     }
 
+    fn is_installing_backup(&self) -> bool {
+        self.recovery.is_under_way() && !self.recovery.is_founding()
+    }
+
     fn is_restoring(&self) -> bool {
-        self.recovery.is_under_way() || self.inits.calls.iter().any(|call| call.backup.is_some())
+        self.is_installing_backup() || self.inits.calls.iter().any(|call| call.backup.is_some())
     }
 
     /// Decides what this node tells the others, and restores a backup once it may.
@@ -293,7 +297,7 @@ impl Engine {
     fn intent_of_replica(&mut self) -> Intent {
         let own_restore = self.is_restoring().then(|| self.own.id.clone());
         let mut intent =
-            if self.recovery.is_under_way() { Intent::Restore } else { Intent::Nothing };
+            if self.is_installing_backup() { Intent::Restore } else { Intent::Nothing };
         for mut call in core::mem::take(&mut self.inits.calls) {
             let founding =
                 self.autopilot.founding(self.facts()).filter(|_| self.transport.is_blank());

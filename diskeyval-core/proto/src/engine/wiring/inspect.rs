@@ -52,6 +52,24 @@ impl Engine {
         self.raft.vote()
     }
 
+    /// Returns `true` if the node has restarted, and has not caught up with a leader since.
+    pub fn is_fresh(&self) -> bool {
+        self.raft.is_fresh()
+    }
+
+    /// Returns `true` while a restored or recovered directory looks for other clusters.
+    pub fn looks_around(&self) -> bool {
+        self.transport.lookout().is_some()
+    }
+
+    /// Returns the first entry of the cluster that this process has started after `init`, with its
+    /// id and its voters.
+    pub fn founded(&self) -> Option<(EntryId, crate::inspect::What)> {
+        let (last, genesis) = self.recovery.founded.as_ref()?;
+        let seats = seats(&genesis.members.seats);
+        Some((*last, crate::inspect::What::Genesis { cluster: genesis.cluster, seats }))
+    }
+
     /// Returns the highest level of an entry in the log.
     pub fn level(&self) -> u16 {
         self.raft.log().level().number()

@@ -177,10 +177,8 @@ impl Engine {
         {
             self.disk.records_at_open = Some(self.raft.durable_records());
         }
-        let previous = self.enter_phase(Phase::Serving);
-        if let Phase::Opening(opener) = previous
-            && let Some(snapshot) = opener.snapshot
-        {
+        let Phase::Opening(opener) = self.enter_phase(Phase::Serving) else { return };
+        if let Some(snapshot) = opener.snapshot {
             self.restore_keys(snapshot.machine);
         }
         self.own.incarnation = incarnation;
@@ -189,8 +187,11 @@ impl Engine {
         self.admission.is_reset = is_reset;
         self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
         self.accept_connections(incarnation);
-        // The members in the snapshot count as applied: they tell whether this node is admitted.
-        self.on_members_applied();
+        if !self.begin_lookout_if_new(&opener.next_incarnation.settings) {
+            // The members in the snapshot count as applied: they tell whether this node is
+            // admitted.
+            self.on_members_applied();
+        }
         self.start_timers();
     }
 
@@ -302,7 +303,7 @@ impl Engine {
             return;
         }
         // The seal marks the end of the log on the disk.
-        self.raft.store_mut().seal();
+        self.raft.seal();
         if may_wait && !self.raft.store().is_sealed() {
             return;
         }

@@ -15,13 +15,14 @@ use crate::engine::peers::surveys::Neighbour;
 use crate::engine::state::quota::OverQuota;
 use crate::engine::state::room::{check_reserve, check_room};
 use crate::io::{Effect, Event};
+use crate::kv::is_lock_key;
 use crate::mutants::{Mutant, is, is_armed, mutate};
 use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
 use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId, Owner,
-    Payload, Refusal, StorageKind, Term, Write,
+    Action, CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId,
+    Operations, Owner, Payload, Refusal, StorageKind, Term, Write,
 };
 
 /// The longest reason that a leader can give, in characters.
@@ -30,7 +31,7 @@ const MAX_REASON_CHARS: usize = 2000;
 /// Why a leader has not appended a write.
 enum NotAppended {
     Rejected(WriteRejection),
-    TooNew(TooNew),
+    NotYet(NotYet),
     OverQuota(OverQuota),
 }
 
@@ -40,22 +41,38 @@ impl From<WriteRejection> for NotAppended {
     }
 }
 
-/// Why the cluster does not take a write of a higher level yet. The level is the feature version of
-/// the log.
-enum TooNew {
+/// Why the cluster does not take a kind of write yet. A *level* is a feature version of the log.
+enum NotYet {
     /// The leader cannot confirm that all members support the level.
     Members(LevelError),
     /// The leader does not support the level.
     Leader(NodeId),
+    /// The write enters the queue of a lock, and the pause after a restore has this long to go.
+    LockPause(Duration),
 }
 
-impl fmt::Display for TooNew {
+impl fmt::Display for NotYet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const UPGRADE: &str = "finish the upgrade of all nodes, and try again";
         match self {
-            TooNew::Members(why) => why.fmt(f),
-            TooNew::Leader(leader) => write!(f, "{leader}, the leader, runs an older version"),
+            NotYet::Members(why) => write!(f, "{why}; {UPGRADE}"),
+            NotYet::Leader(leader) => {
+                write!(f, "{leader}, the leader, runs an older version; {UPGRADE}")
+            }
+            NotYet::LockPause(left) => write!(
+                f,
+                "it was restored or recovered, and grants no lock for another {} s, since the \
+                 former cluster may have promised it",
+                left.as_secs() + 1
+            ),
         }
     }
+}
+
+/// Returns `true` if a batch puts a key into the queue of a lock.
+#[cold]
+fn enters_a_queue(operations: &Operations) -> bool {
+    operations.iter().any(|op| matches!(op.action, Action::Set(..)) && is_lock_key(&op.key))
 }
 
 /// The longest time that a peer may request for a membership change.
@@ -108,7 +125,7 @@ impl Engine {
                 let refused = match appended {
                     Ok(()) => return self.raft.mark_last_entry_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
-                    Err(NotAppended::TooNew(why)) => {
+                    Err(NotAppended::NotYet(why)) => {
                         Service::TooNew { seq, attempt, why: why.to_string() }
                     }
                     Err(NotAppended::OverQuota(OverQuota { used, quota, member })) => {
@@ -303,6 +320,12 @@ impl Engine {
                 .clock
                 .stamp(&self.raft, &self.state.kv)
                 .ok_or(WriteRejection::NotLeader)?;
+            if let Some(ends_at) = self.state.kv.expiries().lock_pause_ends_at()
+                && enters_a_queue(operations)
+            {
+                let left = Duration::from_millis(ends_at.saturating_sub(operations.time));
+                return Err(NotAppended::NotYet(NotYet::LockPause(left)));
+            }
         }
         let limits = &self.settings.limits;
         let payload_bytes = write.content.payload();
@@ -321,9 +344,9 @@ impl Engine {
         // This comes last: a write that is refused for another reason must not upgrade the cluster.
         let level = write.content.level();
         if self.transport.highest_version() < level.protocol() {
-            return Err(NotAppended::TooNew(TooNew::Leader(self.own.id.clone())));
+            return Err(NotAppended::NotYet(NotYet::Leader(self.own.id.clone())));
         }
-        self.raft.check_level(level).map_err(|why| NotAppended::TooNew(TooNew::Members(why)))?;
+        self.raft.check_level(level).map_err(|why| NotAppended::NotYet(NotYet::Members(why)))?;
         self.state.clock.on_write(&write.content);
         if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
             self.raft.fill_in(placeholder, write.session, operations);
@@ -413,14 +436,14 @@ impl Engine {
                     match self.append_write(&own_id, write) {
                         Ok(()) => self.requests.was_sent(),
                         Err(NotAppended::Rejected(why)) => self.requests.was_rejected(why),
-                        Err(NotAppended::TooNew(why)) => self.requests.was_too_new(why.to_string()),
+                        Err(NotAppended::NotYet(why)) => self.requests.was_too_new(why.to_string()),
                         Err(NotAppended::OverQuota(over)) => self.requests.was_refused(over.into()),
                     }
                 }
                 Route::There(leader, _)
                     if self.transport.version_of(leader) < write.content.level().protocol() =>
                 {
-                    let why = TooNew::Leader(leader.clone());
+                    let why = NotYet::Leader(leader.clone());
                     self.requests.was_too_new(why.to_string());
                 }
                 Route::There(leader, _) => {

@@ -6,8 +6,10 @@
 
 use crate::bootstrap::BootstrapStatus;
 use crate::engine::Engine;
+use crate::engine::own::Phase;
 use crate::engine::parts::parts;
 use crate::io::{Effect, Event};
+use crate::raft::ByName;
 use crate::transport::PeerState;
 
 impl Engine {
@@ -17,6 +19,19 @@ impl Engine {
     pub(in crate::engine) fn check_bootstrap(&mut self) {
         if !self.raft.is_bootstrapped() && self.autopilot.discovery.is_none() {
             self.allow_or_forbid_bootstrap();
+        }
+    }
+
+    /// Does the same, and starts the cluster if `init` has permitted that and it is up to this
+    /// node. That closes all links, so it must not happen while one delivers a message.
+    #[inline]
+    pub(in crate::engine) fn bootstrap_if_permitted(&mut self) {
+        if !self.raft.is_bootstrapped() && self.autopilot.discovery.is_none() {
+            self.allow_or_forbid_bootstrap();
+            let may_found = matches!(self.phase, Phase::Serving) && !self.recovery.is_under_way();
+            if let Some(voters) = self.raft.voters_to_found().filter(|_| may_found) {
+                self.found_empty_cluster(voters);
+            }
         }
     }
 
@@ -30,7 +45,11 @@ impl Engine {
         // A node that was reset may have belonged to a cluster before, and one that joins expects
         // an existing cluster.
         let is_blank = !self.admission.is_reset && !self.settings.joins;
-        self.raft.allow_bootstrap(is_blank && status == BootstrapStatus::Allowed);
+        self.raft.allow_bootstrap(match is_blank && status == BootstrapStatus::Allowed {
+            false => ByName::Nobody,
+            true if self.bootstrap.needs_init() => ByName::LowestId,
+            true => ByName::Anybody,
+        });
         if let BootstrapStatus::NeedsInit(why) = status
             && is_blank
             && self.bootstrap.has_searched(self.now)
@@ -68,8 +87,13 @@ impl Engine {
         }
         if self.phase.takes_part() {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
+            if !self.recovery.is_founding()
+                && let Some(voters) =
+                    self.autopilot.bootstrap_if_allowed(parts!(self), &self.observer)
+            {
+                self.found_empty_cluster(voters);
+            }
             let parts = parts!(self);
-            self.autopilot.bootstrap_if_allowed(parts, &self.observer);
             // A node that is storing a snapshot makes progress as long as it keeps issuing disk
             // operations.
             let disk_ops_so_far = self.disk.next_op;

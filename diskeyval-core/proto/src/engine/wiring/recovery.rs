@@ -9,6 +9,8 @@
 //! 3. Its revision is far above any that the previous cluster can have assigned, so no revision is
 //!    reused.
 //! 4. Meanwhile the node has no links. Afterwards it refuses the nodes of the previous cluster.
+//!
+//! A backup, and the empty state after `init`, are installed in the same way.
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
@@ -22,7 +24,7 @@ use crate::engine::Engine;
 use crate::engine::own::{Own, Phase};
 use crate::engine::parts::parts;
 use crate::io::{Answer, DiskDone, DiskError, Recovery as Report, Request};
-use crate::kv::{Backup, Machine, Snapshot};
+use crate::kv::{Backup, Beginning, LOCK_WAIT, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::offline::{NoRecovery, Recoverer};
 use crate::raft::Raft;
@@ -30,7 +32,7 @@ use crate::requests::PendingRequests;
 use crate::store::Opening;
 use crate::types::{
     Asker, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant,
-    OpId, Refusal, StorageFault, StorageKind, Succession, Term, Timer,
+    OpId, Refusal, Seat, StorageFault, StorageKind, Term, Timer,
 };
 
 /// The recovery in progress, if any.
@@ -43,16 +45,29 @@ pub(in crate::engine) struct Recovery {
     pub(in crate::engine) recoverer: Option<Box<Recoverer>>,
     /// The last [`Input::Date`](crate::Input::Date).
     pub(in crate::engine) date: Option<Duration>,
+    /// The cluster that this process has started after `init`, for the simulator.
+    #[cfg(any(test, feature = "inspect"))]
+    pub(in crate::engine) founded: Option<(EntryId, crate::types::Genesis)>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct UnderWay {
-    /// `None` once the request has been answered with a timeout.
+    /// `None` once the request has been answered with a timeout. Calls of `init` wait elsewhere.
     asker: Option<Asker>,
     /// When the request times out.
     deadline: Instant,
-    /// `None` while the files of a damaged node are still being read.
-    report: Option<Report>,
+    goal: Goal,
+}
+
+/// The state that is being installed.
+#[derive(Clone, Debug, Hash)]
+enum Goal {
+    /// The files of a damaged node are still being read.
+    Unknown,
+    /// It has the keys of a former cluster.
+    Recovered(Report),
+    /// It is empty, and at this revision.
+    Empty(Index),
 }
 
 impl Recovery {
@@ -60,13 +75,13 @@ impl Recovery {
         self.under_way.is_some()
     }
 
-    pub(in crate::engine) fn begin(
-        &mut self,
-        asker: Asker,
-        deadline: Instant,
-        report: Option<Report>,
-    ) {
-        self.under_way = Some(UnderWay { asker: Some(asker), deadline, report });
+    /// Returns `true` while the empty state after `init` is being installed.
+    pub(in crate::engine) fn is_founding(&self) -> bool {
+        matches!(self.under_way, Some(UnderWay { goal: Goal::Empty(_), .. }))
+    }
+
+    fn begin(&mut self, asker: Asker, deadline: Instant, goal: Goal) {
+        self.under_way = Some(UnderWay { asker: Some(asker), deadline, goal });
     }
 
     /// Handles a completed disk operation of a damaged node. Returns `true` once its directory is
@@ -83,9 +98,9 @@ impl Recovery {
             return Err(why);
         }
         if let Some(under_way) = &mut self.under_way
-            && under_way.report.is_none()
+            && matches!(under_way.goal, Goal::Unknown)
         {
-            under_way.report = recoverer.found().cloned();
+            under_way.goal = recoverer.found().cloned().map_or(Goal::Unknown, Goal::Recovered);
             recoverer.accept_data_loss();
         }
         let is_done = recoverer.set_aside().is_some();
@@ -103,13 +118,15 @@ impl Recovery {
         applied: Index,
         requests: &mut PendingRequests,
     ) -> bool {
-        let is_done = |under_way: &mut UnderWay| {
-            under_way.report.as_ref().is_some_and(|report| report.revision <= applied.0)
+        let is_done = |under_way: &mut UnderWay| match &under_way.goal {
+            Goal::Unknown => false,
+            Goal::Recovered(report) => report.revision <= applied.0,
+            Goal::Empty(revision) => *revision <= applied,
         };
-        let Some(UnderWay { asker, report, .. }) = self.under_way.take_if(is_done) else {
+        let Some(UnderWay { asker, goal, .. }) = self.under_way.take_if(is_done) else {
             return false;
         };
-        if let (Some(asker), Some(report)) = (asker, report) {
+        if let (Some(asker), Goal::Recovered(report)) = (asker, goal) {
             requests.answer(asker, Answer::Recovered(Ok(report)));
         }
         true
@@ -157,7 +174,7 @@ impl Engine {
             let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng)
                 .at(self.recovery.date);
             self.recovery.recoverer = Some(Box::new(recoverer));
-            self.recovery.begin(asker, deadline, None);
+            self.recovery.begin(asker, deadline, Goal::Unknown);
             self.observer.abandon_feed(parts!(self));
             return self.transport.close_all(&CloseReason::Starting);
         }
@@ -175,7 +192,7 @@ impl Engine {
         let why =
             "this node was recovered alone, and the request was for its former cluster".into();
         self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
-        self.recovery.begin(asker, deadline, Some(report));
+        self.recovery.begin(asker, deadline, Goal::Recovered(report));
         self.install(snapshot);
     }
 
@@ -208,14 +225,34 @@ impl Engine {
         match restored {
             Ok((snapshot, report)) => {
                 self.observer.abandon_feed(parts!(self));
+                // The command `restore` only writes the directory, whose node looks around first.
+                self.raft.hold_elections(self.settings.joins);
                 // No other cluster may admit this node while it writes the backup.
                 self.transport.close_all(&CloseReason::Starting);
                 self.deliver_all();
-                self.recovery.begin(asker, deadline, Some(report));
+                self.recovery.begin(asker, deadline, Goal::Recovered(report));
                 self.install(snapshot);
             }
             Err(refusal) => self.requests.answer(asker, Answer::Recovered(Err(refusal.into()))),
         }
+    }
+
+    /// Starts an empty cluster with these voters, which an operator has permitted. The others get
+    /// the state once they have elected this node.
+    #[cold]
+    pub(super) fn found_empty_cluster(&mut self, voters: Vec<Seat>) {
+        let cluster = next_cluster(&self.own, &self.raft).tagged();
+        let empty = Snapshot::empty(cluster, self.settings.storage, voters, self.recovery.date);
+        let Some(snapshot) = empty else { return };
+        #[cfg(any(test, feature = "inspect"))]
+        {
+            self.recovery.founded = Some((snapshot.last, snapshot.genesis.clone()));
+        }
+        self.transport.close_all(&CloseReason::Starting);
+        self.deliver_all();
+        let goal = Goal::Empty(snapshot.last.index);
+        self.recovery.under_way = Some(UnderWay { asker: None, deadline: self.now, goal });
+        self.install(snapshot);
     }
 
     /// Handles a completed disk operation of a damaged node.
@@ -255,7 +292,7 @@ impl Engine {
             && self.recovery.finish(self.state.kv.applied(), &mut self.requests)
         {
             self.transport.set_ready(self.own.incarnation);
-            self.raft.continue_alone();
+            self.raft.begin_new_cluster();
         }
     }
 
@@ -304,7 +341,8 @@ fn snapshot_of_whole_log(
     let last = EntryId { term: raft.term(), ..kept };
     // The entry of the membership does not matter any more.
     let held = Snapshot { last, genesis: previous.clone(), configuration: last, machine };
-    let next = held.alone(&own.id, own.incarnation, cluster, Succession::Recovery(date));
+    let next =
+        held.alone(&own.id, own.incarnation, Beginning { cluster, date, lock_wait: LOCK_WAIT });
     // Only a faulty leader can have sent such an index.
     let next = next
         .ok_or_else(|| nothing_to_recover("its log has come to the last revision that there is"))?;
@@ -332,6 +370,7 @@ fn snapshot_of_backup(
     date: Option<Duration>,
 ) -> Result<(Snapshot, Report), Refusal> {
     let cluster = next_cluster(own, raft);
+    let beginning = Beginning { cluster, date, lock_wait: backup.lock_wait() };
     let mut held = backup.into_snapshot();
     let previous = held.genesis.cluster;
     let EntryId { index: kept, term: kept_term } = held.last;
@@ -341,7 +380,7 @@ fn snapshot_of_backup(
     // The new cluster begins with its first term, however many the previous one has had.
     held.last.term = Term(1);
     let next = held
-        .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
+        .alone(&own.id, own.incarnation, beginning)
         .filter(|next| next.last.index <= Index::MAX_VALID);
     let next = next.ok_or_else(|| {
         nothing_to_recover("there are no revisions left above those of the backup")

@@ -334,6 +334,9 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
+    if let Some(lookout) = engine.transport.lookout() {
+        return Standing::Waiting(lookout.obstacle());
+    }
     if is_seated_candidate(engine) {
         return as_member(engine);
     }
@@ -459,11 +462,18 @@ pub(in crate::engine) fn is_ready(engine: &Engine) -> bool {
 }
 
 impl Engine {
-    /// Reports once that a cluster with fixed members does not admit this node.
+    /// Runs the checks of a node that is not admitted.
     #[inline]
-    pub(in crate::engine) fn report_not_admitted(&mut self) {
-        if self.admission.admitted
-            || self.reported.not_admitted
+    pub(in crate::engine) fn check_admission(&mut self) {
+        if !self.admission.admitted {
+            self.continue_lookout();
+            self.report_not_admitted();
+        }
+    }
+
+    /// Reports once that a cluster with fixed members does not admit this node.
+    fn report_not_admitted(&mut self) {
+        if self.reported.not_admitted
             || self.autopilot.discovery.is_some()
             || !is_refused_admission(self)
         {

@@ -170,7 +170,8 @@ fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
         if node.is_damaged() || (node.engine.is_leader() && node.engine.is_ready()) {
             break;
         }
-        node.advance(Duration::from_millis(20));
+        node.refuse_dials();
+ node.advance(Duration::from_millis(20));
     }
     assert_eq!(node.halted, None);
     let is_damaged = node.is_damaged();

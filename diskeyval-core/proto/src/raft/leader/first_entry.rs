@@ -13,7 +13,7 @@
 use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
-use crate::types::{ClusterId, Genesis, Membership, NodeId, Payload, Seat};
+use crate::types::{ClusterId, Genesis, Membership, Payload};
 
 impl Leader {
     /// Appends the first entry of this term: a no-op, or the genesis while the log has no other
@@ -49,21 +49,8 @@ impl Leader {
     }
 }
 
-/// Creates the genesis of a new cluster. It admits this node and all nodes that are linked now.
+/// Creates the genesis of a new cluster.
 fn new_genesis(common: &mut Common) -> Genesis {
     let cluster = ClusterId(common.prng.next_u128());
-    let configuration = common.configuration();
-    let seat = |id: &NodeId| {
-        let incarnation = if *id == common.id {
-            Some(common.incarnation())
-        } else {
-            common.peers.links.get(id).copied()
-        };
-        let listed =
-            common.known.listed.iter().find(|(listed, _)| listed == id).map(|(_, address)| address);
-        let address = common.known.announced.get(id).or(listed).cloned();
-        Seat { id: id.clone(), bound: incarnation, address }
-    };
-    let members = Membership::of(configuration.names().map(seat).collect());
-    Genesis { cluster, storage: common.storage(), members }
+    Genesis { cluster, storage: common.storage(), members: Membership::of(common.first_voters()) }
 }

@@ -19,7 +19,7 @@ fn released() -> Raft {
     let settings = settings.expect("a good configuration");
     let mut raft = Raft::new(&settings, Incarnation(1), Prng::new(Seed::from_u64(1)));
     raft.begin(Instant::ZERO);
-    raft.allow_bootstrap(true);
+    raft.allow_bootstrap(crate::raft::ByName::Anybody);
     raft.link_up(&id("b"), Incarnation(2));
     raft.wake(Instant::ZERO + Duration::from_secs(1));
     raft.tick();

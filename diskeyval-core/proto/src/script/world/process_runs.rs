@@ -126,6 +126,15 @@ impl World {
         self.node(name).disk = Disk::default();
     }
 
+    pub(crate) fn copy_disk(&mut self, name: &str) {
+        self.node(name).disk.keep_copy();
+    }
+
+    pub(crate) fn put_back(&mut self, name: &str) {
+        assert!(self.engine(name).is_none(), "only the disk of a dead node is replaced");
+        self.node(name).disk.put_back();
+    }
+
     pub(crate) fn freeze(&mut self, name: &str) {
         self.node(name).frozen = true;
     }

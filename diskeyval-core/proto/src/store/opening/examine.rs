@@ -167,6 +167,7 @@ impl Opening {
             }
         }
         Ok(Some(Recalled {
+            committed: self.committed,
             incarnation: names.incarnation,
             term: fold.term.max(base.term),
             vote: fold.vote.clone(),

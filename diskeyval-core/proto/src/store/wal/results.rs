@@ -47,7 +47,7 @@ impl Wal {
         // itself.
         if result.is_err()
             && !is_cancelled
-            && !matches!(purpose, Purpose::Scrub | Purpose::DirectoryCheck)
+            && !matches!(purpose, Purpose::Scrub | Purpose::DirectoryCheck | Purpose::CommitMark)
         {
             self.metrics.persistence_save_failures += 1;
         }
@@ -67,6 +67,8 @@ impl Wal {
         match (result, &purpose) {
             // If the superblock is missing or unreadable, the next pass repairs it.
             (_, Purpose::DirectoryCheck) => self.look_later(),
+            // Nothing was promised by the mark, and a full disk may have no block for it.
+            (_, Purpose::CommitMark) => self.is_marking = false,
             (Ok(done), Purpose::Scrub) => self.look_at(done),
             // The file cannot be opened now, since there are too many open files. That says nothing
             // about its content.
@@ -117,6 +119,7 @@ impl Wal {
             Purpose::TakenAway => self.removal.is_taking_away = false,
             Purpose::SnapshotPiece(_)
             | Purpose::Removal
+            | Purpose::CommitMark
             | Purpose::Scrub
             | Purpose::DirectoryCheck => {}
         }
@@ -188,7 +191,9 @@ fn describe(purpose: &Purpose) -> &'static str {
         Purpose::FlushWrite => "a write to the log",
         Purpose::FlushSync => "a sync of the log",
         Purpose::Spare(_) | Purpose::SpareZeros(_) | Purpose::Reserve => "the making of a segment",
-        Purpose::Slot | Purpose::FirstSlot | Purpose::LastSlot => "a write to the superblock",
+        Purpose::Slot | Purpose::FirstSlot | Purpose::LastSlot | Purpose::CommitMark => {
+            "a write to the superblock"
+        }
         Purpose::SnapshotPiece(_) | Purpose::SnapshotEnd(_) => "a write to a snapshot",
         Purpose::Removal | Purpose::TakenAway => "the removal of a file",
         Purpose::Scrub | Purpose::DirectoryCheck => "the reading of a file",

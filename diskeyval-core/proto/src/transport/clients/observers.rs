@@ -13,9 +13,9 @@ use super::{ClientLink, ClientLinks, MOST_UNSENT};
 use crate::fleet::replicas::MAX_ADDRESSES;
 use crate::identity::Identity;
 use crate::transport::Release;
-use crate::transport::Transport;
 use crate::transport::client_wire::{CLIENT_VERSIONS, ClientMessage};
 use crate::transport::wire::write_client;
+use crate::transport::{Transport, previous};
 use crate::types::entry::write_batch;
 use crate::types::{
     ClientKey, CloseReason, ClusterId, ConnId, Description, Index, Level, NodeId, Term,
@@ -150,6 +150,10 @@ impl Transport {
         self.clients.observers.refusal.clone().map_or(Ok(()), Err)?;
         if let Some(ours) = self.hello.cluster.filter(|ours| *ours != cluster) {
             return Err(CloseReason::OtherCluster { theirs: cluster, ours });
+        }
+        // Such an observer asks only for the status, and would then discard its copy of the data.
+        if after == Index::MAX_VALID && previous::is_false_successor(self.hello.cluster, release) {
+            return Err(CloseReason::Version { theirs: versions });
         }
         if self.clients.observers().count() >= MAX_ADDRESSES {
             return Err(CloseReason::ManyClients { limit: MAX_ADDRESSES });

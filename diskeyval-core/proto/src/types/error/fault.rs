@@ -69,8 +69,11 @@ impl fmt::Display for Fault {
             Fault::CommittedOverwritten { at } => {
                 write!(
                     f,
-                    "a leader asked to overwrite the committed entry {at}: a member lost what it \
-                     had promised"
+                    "the cluster lacks entry {at}, which this node has as committed: another \
+                     member was started from an old copy of its directory, so acknowledged writes \
+                     may be only here. To save them, copy this directory, run `diskeyval recover` \
+                     on the copy, start that without peers, and `export` its keys. Then move this \
+                     directory away, and start the node empty"
                 )
             }
             Fault::Superseded => f.write_str(

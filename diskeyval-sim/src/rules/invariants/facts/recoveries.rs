@@ -2,16 +2,20 @@
 //! cluster has the whole state of the node, and begins at a revision that the former cluster never
 //! reaches.
 
+use core::time::Duration;
+
 use diskeyval_core::{ClusterId, EntryId, Incarnation};
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::What;
+use diskeyval_proto::internal::revision_ceiling;
 
 use super::super::findings::Findings;
 use super::super::tree::Place;
-use super::{EMPTY, Facts, Image, NOTHING, Storage};
+use super::{EMPTY, Facts, Image, NOTHING, Node, Storage};
 use crate::trace::notes::name;
 
-/// The distance between the last entry of a node's log and the first of its new cluster.
+/// The least distance between the last entry of a node's log and the first of its new cluster. It
+/// is the distance itself where the date is not known, as for a directory.
 pub(crate) const LEAP: u64 = 1 << 40;
 
 impl Facts {
@@ -26,7 +30,16 @@ impl Facts {
     pub(crate) fn held(&self, at: usize, base: EntryId, findings: &mut Findings) -> Place {
         let node = &self.nodes[at];
         let durable = node.storage.map_or(EMPTY, |storage| self.storages[storage].durable.last);
-        let kept = base.index.0.saturating_sub(LEAP);
+        // A node that runs knows the date, and adds nothing to its log while it recovers.
+        let kept = if base.index.0 < revision_ceiling(Duration::ZERO) {
+            base.index.0.saturating_sub(LEAP)
+        } else if node.up {
+            self.tree.index(node.now.last)
+        } else if node.is_damaged && node.recovers_from != EntryId::default() {
+            node.recovers_from.index.0
+        } else {
+            self.tree.index(node.pending.back().map_or(durable, |(_, image)| image.last))
+        };
         let mut logs =
             core::iter::once(durable).chain(node.pending.iter().map(|(_, image)| image.last));
         let is_kept = |last: &Place| self.tree.index(*last) == kept;
@@ -95,6 +108,22 @@ impl Facts {
         let node = &mut next.nodes[at];
         (node.up, node.storage, node.now, node.vitals) = (self.nodes[at].up, Some(0), now, vitals);
         next
+    }
+
+    /// Lets the log of a cluster without entries begin with the empty state that `init` has made.
+    /// Returns `false` if the cluster has begun otherwise.
+    pub(crate) fn begin_at(&mut self, base: EntryId, genesis: What) -> bool {
+        // A founder may be lost with its state before any other node has it.
+        let is_held =
+            |node: &Node| node.storage.is_some_and(|it| self.storages[it].durable.last != EMPTY);
+        if self.committed.len() > 1 || self.nodes.iter().any(is_held) {
+            return false;
+        }
+        self.origin = base.index.0 - 1;
+        self.committed = vec![(self.tree.root(base.index.0, base.term.0, genesis), base.term.0)];
+        self.hashes.clear();
+        self.leaderships.clear();
+        true
     }
 
     /// Records what the node finds at its first start in the new cluster.

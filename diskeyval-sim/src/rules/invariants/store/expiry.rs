@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use diskeyval_core::{Expiry, LeaseId, OpResult};
-use diskeyval_proto::internal::SmallSort;
+use diskeyval_proto::internal::{SmallSort, is_lock_key};
 
 use super::StoreModel;
 use super::clients::Written;
@@ -120,6 +120,16 @@ impl Expiries {
         let lease = Lease { ttl, ends_at: self.time + ttl + 1, owner, written: Written::default() };
         self.leases.insert(LeaseId(revision), lease);
         OpResult::Matched
+    }
+
+    /// Gives each lock its whole time to live, and begins the minute without new locks.
+    pub(super) fn protect_locks(&mut self) {
+        for (key, end) in self.keys.clone() {
+            if let (End::With(lease), true) = (end, is_lock_key(&key)) {
+                self.renew(lease, None);
+            }
+        }
+        self.grant(1, Duration::from_secs(60), None);
     }
 
     pub(super) fn renew(&mut self, lease: LeaseId, client: Option<u128>) -> OpResult {

@@ -4,7 +4,7 @@ use core::assert_matches;
 
 use super::*;
 use crate::kv::{Backup, BackupReader};
-use crate::types::{Doubt, is_successor};
+use crate::types::Doubt;
 
 const LONG: Duration = Duration::from_secs(3);
 
@@ -133,7 +133,7 @@ fn a_backup_at_any_replica_gives_its_keys_and_higher_revisions() {
         assert_matches!(answer, Answer::Recovered(Ok(_)));
         fleet.await_one_cluster();
         assert_eq!(fleet.get((asked + 1) % 3, "k", Read::Linearizable), Some("saved".into()));
-        assert!(is_successor(fleet.set(0, "new"), last));
+        assert!(fleet.set(0, "new") > last);
     }
 }
 

@@ -1,0 +1,160 @@
+//! Voters that may have started from an old copy of their directory.
+//!
+//! Raft assumes that a voter keeps what it has stored. One that starts from last night's snapshot
+//! of its volume has forgotten entries and votes, and cannot know. Together with a voter that was
+//! down, it would elect a leader that lacks acknowledged writes, in a term that has had a leader.
+//!
+//! So a node is *fresh* from its start until its log has reached a commit index of a leader's term:
+//!
+//! 1. It notes the log and the term of each vote request, and the commit index of each leader.
+//!    Voters without a leader send such requests anyway.
+//! 2. It gives no vote or pre-vote, also to itself, until it has heard a leader or every other
+//!    voter. Then it refuses candidates below anything that it has noted.
+//! 3. That ends once a majority has been linked without a leader for ten election timeouts. It has
+//!    to end: a voter may be dead, and `room.rs` elects shorter logs on purpose. A voter that still
+//!    loads its data prolongs the wait.
+//! 4. Before the node then takes part in an election, it raises its term by a random leap. Writes
+//!    that only an absent voter has are lost, but no term gets a second leader. So that voter finds
+//!    the conflict when it returns, and halts.
+//!
+//! A leadership transfer does not wait, since the successor has the whole log of a living leader.
+
+use core::time::Duration;
+
+use crate::mutants::mutate;
+use crate::prng::Prng;
+use crate::raft::message::VoteRequest;
+use crate::small::SmallMap;
+use crate::types::{Configuration, EntryId, Index, Instant, NodeId, Term};
+
+/// The wait of rule 3, in election timeouts.
+const WAIT_TIMEOUTS: u32 = 10;
+/// A voter that loads its data says so at each dial, and dials are at most a second apart.
+const MIN_PROLONGATION: Duration = Duration::from_secs(2);
+/// The longest wait for such a voter. With the election after it, that is 30 s.
+const MAX_WAIT: Duration = Duration::from_secs(28);
+
+/// The bounds of the leap. The lower one is above the number of elections that a node may have
+/// missed. The distance between them makes it unlikely to hit the term of a forgotten leap.
+const MIN_LEAP: u64 = 1 << 10;
+const MAX_LEAP: u64 = 1 << 16;
+
+/// What a fresh node has heard, and for how long it has waited.
+#[derive(Clone, Debug, Hash)]
+pub(in crate::raft) struct Fresh {
+    /// The last entry of each voter that has asked for a vote.
+    logs: SmallMap<NodeId, EntryId>,
+    /// The highest term for which a vote was requested.
+    term: Term,
+    /// The highest commit index that a leader has named. `None` until there is a leader.
+    committed: Option<Index>,
+    /// A candidate has a later configuration, so the voters in this node's log may all be gone.
+    has_outdated_voters: bool,
+    waited: Duration,
+    /// Set while the wait goes on: the time up to which it is part of `waited`.
+    counted_until: Option<Instant>,
+    limit: Duration,
+    election_timeout: Duration,
+}
+
+/// What a fresh node does about a candidate, which may be itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::raft) enum Verdict {
+    /// The ordinary rules decide.
+    Proceed,
+    Refuse,
+    /// The wait is over. The node leaps, and is no longer fresh.
+    Leap,
+}
+
+impl Fresh {
+    pub(in crate::raft) fn new(election_timeout: Duration) -> Fresh {
+        Fresh {
+            logs: SmallMap::new(),
+            term: Term(0),
+            committed: None,
+            has_outdated_voters: false,
+            waited: Duration::ZERO,
+            counted_until: None,
+            limit: election_timeout * WAIT_TIMEOUTS,
+            election_timeout,
+        }
+    }
+
+    /// Notes a vote request (rule 1).
+    pub(in crate::raft) fn on_request(
+        &mut self,
+        from: &NodeId,
+        request: &VoteRequest,
+        configuration: Configuration<'_>,
+    ) {
+        let recency = |entry: EntryId| (entry.term, entry.index);
+        self.has_outdated_voters |= recency(request.configuration) > recency(configuration.entry());
+        self.term = self.term.max(request.term);
+        if configuration.names().any(|voter| voter == from) {
+            self.logs.insert(from.clone(), request.last);
+        }
+    }
+
+    /// Notes a message of a leader with a commit index, and returns the highest one so far.
+    pub(in crate::raft) fn on_leader(&mut self, commit: Index) -> Index {
+        self.counted_until = None;
+        *self.committed.insert(self.committed.unwrap_or_default().max(commit))
+    }
+
+    /// Prolongs the wait for a voter that says that it still loads its data (rule 3).
+    pub(in crate::raft) fn on_voter_starting(&mut self) {
+        let more = (self.election_timeout * WAIT_TIMEOUTS).max(MIN_PROLONGATION);
+        self.limit = self.limit.max((self.waited + more).min(MAX_WAIT));
+    }
+
+    /// Counts the time of the wait. It runs while the node has no leader, and an election would be
+    /// possible: a copy may start an hour before the other voters.
+    pub(in crate::raft) fn count(&mut self, now: Instant, has_leader: bool, has_majority: bool) {
+        self.waited += self.counted_until.map_or_default(|until| now.since(until));
+        let runs = !has_leader && (has_majority || self.has_outdated_voters);
+        mutate!(runs, FreshWaitsFromItsStart => !has_leader);
+        self.counted_until = runs.then_some(now);
+    }
+
+    /// Returns `true` if this node has heard a leader, or all `others`: the voters besides itself.
+    pub(in crate::raft) fn has_heard<'i>(
+        &self,
+        mut others: impl Iterator<Item = &'i NodeId>,
+    ) -> bool {
+        let has_heard =
+            self.committed.is_some() || others.all(|voter| self.logs.contains_key(voter));
+        mutate!(has_heard, FreshVotesAtOnce => true);
+        has_heard
+    }
+
+    /// Decides about a candidate for a term, whose log ends at `last` (rules 2 and 3).
+    pub(in crate::raft) fn judge(&self, has_heard: bool, term: Term, last: EntryId) -> Verdict {
+        let is_complete = self.logs.values().all(|noted| last.at_least_as_complete_as(*noted))
+            && self.committed.is_none_or(|committed| last.index >= committed);
+        mutate!(is_complete, FreshIgnoresNewerLog => true);
+        let is_over = self.waited >= self.limit && self.counted_until.is_some();
+        mutate!(is_over, FreshWaitsForEver => false);
+        if has_heard && is_complete && term >= self.term {
+            Verdict::Proceed
+        } else if is_over {
+            Verdict::Leap
+        } else {
+            Verdict::Refuse
+        }
+    }
+
+    /// Returns `true` if this node has the most complete log, and the lowest id among its equals.
+    pub(in crate::raft) fn is_best(&self, own: &NodeId, last: EntryId) -> bool {
+        self.logs.iter().all(|(voter, noted)| {
+            last.at_least_as_complete_as(*noted) && (last != *noted || own < voter)
+        })
+    }
+
+    /// Returns the term after the leap (rule 4). Other voters may know a later term than this node.
+    pub(in crate::raft) fn leap(&self, own: Term, prng: &mut Prng) -> Term {
+        let term = Term(own.max(self.term).0 + MIN_LEAP + prng.below(MAX_LEAP - MIN_LEAP));
+        mutate!(term, NoTermLeap => own);
+        term
+    }
+}

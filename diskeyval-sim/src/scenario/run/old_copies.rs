@@ -1,0 +1,173 @@
+//! O1 to O3: one voter is down during a write, and one of the other two later starts from an old
+//! copy of its directory.
+
+use core::time::Duration;
+
+use diskeyval_core::{Engine, Request, Standing};
+
+use super::returns::{ALL, AMPLE, SECOND, await_leader, has, pause, set};
+use super::{fresh_wait, highest_term, must};
+use crate::cluster::World;
+use crate::schedule::choice::Choices;
+use crate::trace::notes::name;
+use crate::trace::observe::Violation;
+
+/// The key of the write that only one voter keeps.
+const KEY: &str = "order";
+
+struct Voters {
+    /// It has the write.
+    good: usize,
+    /// It has acknowledged the write, and then gets an old copy.
+    copy: usize,
+    /// It was down.
+    lagging: usize,
+}
+
+/// Leaves the write at one voter. Only that one still runs.
+fn prepare(world: &mut World<'_>, choices: &mut Choices<'_>) -> Result<Voters, Violation> {
+    let (good, step) = (choices.place(3), 1 + choices.place(2));
+    let (copy, lagging) = ((good + step) % 3, (good + 2 * step) % 3);
+    let is_copied_early = choices.chance(1, 2);
+    world.copy_directory(copy);
+    for _ in 0..choices.below(4) {
+        set(world, good, "before", "yes")?;
+    }
+    pause(world, choices.span((SECOND / 10, SECOND)))?;
+    if !is_copied_early {
+        world.copy_directory(copy);
+    }
+    world.take_down(lagging, false);
+    let has_leader = |world: &World<'_>| world.leader().is_some_and(|(node, _)| node != lagging);
+    must(world, "V1", AMPLE, "two voters elect no leader", has_leader)?;
+    // The copy may forget a term, too.
+    if choices.chance(1, 2) {
+        world.call(good, Request::TransferLeadership { to: None }, AMPLE)?;
+    }
+    for _ in 0..choices.between(1, 3) {
+        set(world, good, KEY, "paid")?;
+    }
+    if choices.chance(1, 4) {
+        world.call(good, Request::Snapshot, AMPLE)?;
+    }
+    // A node stores its commit index once in each election timeout.
+    let timeout = world.setting.election_timeout;
+    pause(world, timeout * 2)?;
+    world.take_down(copy, false);
+    world.return_to_copy(copy);
+    Ok(Voters { good, copy, lagging })
+}
+
+/// O1: no write is lost if the good copy is linked before the others have waited for it in vain.
+/// O3: the cluster then serves within three election timeouts.
+pub(super) fn good_copy_is_in_time(
+    world: &mut World<'_>,
+    choices: &mut Choices<'_>,
+) -> Result<(), Violation> {
+    let Voters { good, copy, lagging } = prepare(world, choices)?;
+    world.take_down(good, false);
+    let timeout = world.setting.election_timeout;
+    let (briefly, long) = ((Duration::ZERO, timeout * 5), (SECOND * 4, SECOND * 20));
+    let last = match choices.below(4) {
+        0 => {
+            // Whichever starts first, it may be much earlier.
+            let first = choices.place(3);
+            world.start(first);
+            pause(world, choices.span(long))?;
+            world.start((first + 1) % 3);
+            pause(world, choices.span(briefly))?;
+            (first + 2) % 3
+        }
+        1 => {
+            let apart = choices.span(long);
+            world.isolate(lagging, apart);
+            [copy, lagging].into_iter().for_each(|node| world.start(node));
+            pause(world, apart + choices.span(briefly))?;
+            good
+        }
+        2 => {
+            world.coverage.count("returns: the good copy loads for long");
+            ALL.into_iter().for_each(|node| world.start(node));
+            world.stall_disk(good, choices.span(long));
+            good
+        }
+        _ => {
+            [copy, lagging].into_iter().for_each(|node| world.start(node));
+            good
+        }
+    };
+    world.start(last);
+    let is_open =
+        |node: usize, world: &World<'_>| world.engine(node).and_then(Engine::found).is_some();
+    must(world, "V1", AMPLE * 2, "a node does not open", |world| is_open(last, world))?;
+    let is_linked =
+        |world: &World<'_>| ALL.iter().all(|node| world.connections(*node, (node + 1) % 3) > 0);
+    must(world, "V1", AMPLE, "the nodes do not connect", is_linked)?;
+    await_election(world, &ALL, timeout * 3)?;
+    for node in ALL {
+        if has(world, node, KEY)? != Some(true) {
+            return Err(Violation::new(
+                "O1",
+                format!("{} lacks an acknowledged write", name(node)),
+            ));
+        }
+    }
+    world.coverage.count("returns: an old copy, and the good one in time");
+    Ok(())
+}
+
+/// O3: without the good copy, the others serve after their wait. O2: it halts when it returns, and
+/// never answers with its own keys.
+pub(super) fn good_copy_is_late(
+    world: &mut World<'_>,
+    choices: &mut Choices<'_>,
+) -> Result<(), Violation> {
+    let Voters { good, copy, lagging } = prepare(world, choices)?;
+    let is_restarted = choices.chance(3, 4);
+    match is_restarted {
+        true => world.take_down(good, false),
+        false => world.isolate(good, AMPLE),
+    }
+    let returns_at = world.now + AMPLE;
+    [copy, lagging].into_iter().for_each(|node| world.start(node));
+    let timeout = world.setting.election_timeout;
+    must(world, "V1", AMPLE, "two nodes do not connect", |it| it.connections(copy, lagging) > 0)?;
+    await_election(world, &[copy, lagging], fresh_wait(timeout) + timeout * 3)?;
+    for _ in 0..choices.below(12) {
+        set(world, copy, "after", "yes")?;
+    }
+    world.run(returns_at, |_| false)?;
+    world.start(good);
+    let has_halted = |world: &World<'_>| {
+        world.engine(good).is_some_and(|it| matches!(it.status().standing, Standing::Halted(_)))
+    };
+    if let Some(found) = has(world, good, KEY)? {
+        let what = format!("{} serves with another log, and the key is there: {found}", name(good));
+        return Err(Violation::new("O2", what));
+    }
+    must(world, "O2", AMPLE, "the node with the lost write does not halt", has_halted)?;
+    world.coverage.count("returns: an old copy, and the good one halts");
+    set(world, lagging, "after", "yes").map(drop)
+}
+
+/// Waits for a leader, which must come within a limit unless votes are split.
+fn await_election(
+    world: &mut World<'_>,
+    nodes: &[usize],
+    limit: Duration,
+) -> Result<(), Violation> {
+    let (began, term) = (world.now, highest_term(world, nodes));
+    let leads = |world: &World<'_>| {
+        nodes.iter().any(|node| world.engine(*node).is_some_and(Engine::is_leader))
+    };
+    must(world, "O3", AMPLE, "there is no leader", leads)?;
+    let splits = world.elections_between(term, highest_term(world, nodes)).saturating_sub(1);
+    let trips = (world.setting.delay.1 + world.setting.disk.1) * 20;
+    let per_split = world.setting.election_timeout * 2;
+    let (took, limit) =
+        (world.now.since(began), limit + trips + per_split * u32::try_from(splits).unwrap_or(0));
+    if took > limit {
+        return Err(Violation::new("O3", format!("an election takes {took:?}, and not {limit:?}")));
+    }
+    await_leader(world, nodes, "O1", AMPLE)
+}
