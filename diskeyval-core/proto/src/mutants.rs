@@ -330,6 +330,7 @@ mutants! {
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
     AloneWithoutCount, "alone-without-count", "90b", "A node reports that a new key is alone in the queue of a lock without counting.";
     DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
+    BareDeleteOfLockPasses, "bare-delete-of-lock-passes", "90q", "An ordinary write deletes the key of a held lock.";
     LinkFollowsAnyWriter, "link-follows-any-writer", "90l", "A leader lets a chained update follow one of another process.";
     FirstReadIsLocal, "first-read-is-local", "90m", "The function of a transaction first sees the state of its own node, however old.";
     LinkJoinsOlderChain, "link-joins-older-chain", "90m", "A transaction joins a chain that began before a write that it must see.";
