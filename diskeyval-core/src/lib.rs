@@ -39,5 +39,5 @@ pub use diskeyval_proto::{
     MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Origin, Outcome,
     Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Request,
     Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls,
-    TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity, storage,
+    TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity, is_lock_key, storage,
 };

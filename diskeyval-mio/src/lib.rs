@@ -88,7 +88,7 @@ pub use diskeyval_core::{
     Limits, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
     Op, OpResult, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis,
     RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
-    Versioned, View, explain, storage,
+    Versioned, View, explain, is_lock_key, storage,
 };
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable,

@@ -57,7 +57,9 @@ pub use disk::text_files::{check_start_of_text, decoded, describe_lookalike, rea
 pub use disk::thread::DiskThread;
 pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
-pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt, is_lock_key, options};
+pub use diskeyval_proto::internal::{
+    BuildIdHasher, EngineExt, OpExt, SettingsExt, is_in_queue, is_lock_key, options,
+};
 #[cfg(feature = "redis")]
 pub use diskeyval_redis::copied as redis_keys;
 pub use driver::directories::check_replaced_directory;

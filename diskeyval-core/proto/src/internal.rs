@@ -35,6 +35,7 @@ pub use crate::kv::{
 };
 pub use crate::mutants::{Mutant, mutate};
 pub use crate::offline::{Examination, examine};
+pub use crate::requests::check_lock_keys;
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
 pub use crate::store::superblock::{SIZE as SUPERBLOCK_BYTES, node_of_superblock};
 pub use crate::store::{ReadFiles, Remark};
@@ -45,7 +46,8 @@ pub use crate::types::{
     Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Decision, Found,
     Hosts, Kept, Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch,
     RangeLookup, RangeQuery, StepDown, Stop, TTLS, Tally, appended_from, appended_key, compact,
-    counter, key_in_queue, millis, prefix_of_appended, revision_ceiling, whole,
+    counter, is_in_queue, key_in_queue, millis, parse_queue_key, prefix_of_appended,
+    revision_ceiling, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes,

@@ -70,4 +70,5 @@ pub use types::{
     IntoBytes, KeyRange, LeaseId, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole,
     MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Outcome, Position,
     RaftRole, Refusal, Standing, Status, StorageFault, Term, Ticket, Timer, Update, Versioned,
+    is_lock_key,
 };

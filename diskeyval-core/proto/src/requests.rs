@@ -9,6 +9,7 @@ mod clients;
 mod ending;
 mod kept_results;
 mod leases;
+mod lock_keys;
 mod locks;
 mod observers;
 mod overload;
@@ -38,6 +39,7 @@ pub(crate) use admin::{AdminAction, AdminError, AdminRequests, check_voters};
 pub(crate) use kept_results::FOR_LEASES;
 use kept_results::{KeptResults, window};
 use leases::{LeaseWrite, Leases};
+pub use lock_keys::check_lock_keys;
 use overload::SendWindow;
 pub(crate) use reads::Wanted;
 use reads::{PendingRead, Reads};
@@ -246,6 +248,7 @@ impl PendingRequests {
 
     fn admit(&self, content: &Content, deadline: Instant) -> Result<(), Refusal> {
         check_size(content, &self.limits)?;
+        lock_keys::check_write(content)?;
         // The window of sequence numbers also includes completed writes after the first pending
         // one.
         let is_full = self.pending_writes >= self.limits.max_writes;

@@ -65,7 +65,7 @@ pub use key_range::KeyRange;
 pub use latency::{BUCKETS, Begun, Latencies, Measured};
 pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
-pub use lock_key::key_in_queue;
+pub use lock_key::{is_in_queue, is_lock_key, key_in_queue, parse_queue_key};
 pub use lookup::{Lookup, Lookups, RangeLookup, RangeQuery};
 pub(crate) use membership::{Configuration, MAX_KNOWN, MAX_LEARNERS, Membership, Seat, VoterSet};
 pub use membership::{MAX_MEMBERS, Member, MemberChange};

@@ -157,7 +157,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ),
     (
         "requests/",
-        &["config", "io", "kv", "raft", "transport", "types"],
+        &["config", "io", "kv", "raft", "text", "transport", "types"],
         "pending reads and leader requests: from raft/ it uses only the reasons for refusals",
     ),
     (

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
+use diskeyval_host::OpExt;
 use diskeyval_mio::{
     Added, Cluster, Command, Error, Expect, Expiry, KeyRange, MemberChange, Node, NodeId, Op, Read,
     Refusal, RenewalError, WatchEvent,
@@ -150,7 +151,8 @@ fn locks(node: &Node) -> Outcome {
     assert_eq!((holders.changed_timeout(LONG), node.exists("work")?), (Some(Ok(None)), false));
 
     let elected = node.campaign("job", LONG).next().expect("the node runs")?;
-    node.delete(format!("lock/3/job/{:016x}", elected.lease().id().0))?;
+    let id = elected.lease().id();
+    assert!(node.batch([Op::revoke(id), Op::delete(format!("lock/3/job/{:016x}", id.0))])?.applied);
     elected.lost();
     let lease = node.lease(LONG)?;
     assert!(!lease.remaining().is_zero() && !lease.is_lost());

@@ -6,7 +6,7 @@
 //!    until no key is before its own, and then holds the lock until its key is gone.
 //! 3. The revision is the fencing token: each later holder has a higher one.
 //! 4. Any change of a key gives it another revision, and so takes the place in the queue from its
-//!    process.
+//!    process. The engine refuses such writes (`requests/lock_keys.rs`).
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{ViewExt, key_in_queue};
@@ -104,30 +104,24 @@ pub(crate) fn queue_prefix(name: &[u8]) -> Vec<u8> {
     [format!("{QUEUES}{}/", name.len()).as_bytes(), name, b"/"].concat()
 }
 
-/// Returns the name of the lock and the lease that a key in a queue is made of.
-pub(crate) fn parse_queue_key(key: &[u8]) -> Option<(&[u8], LeaseId)> {
-    let (queue, lease) = key.split_at_checked(key.len().checked_sub(16)?)?;
-    let lease = u64::from_str_radix(str::from_utf8(lease).ok()?, 16).ok()?;
-    let counted = queue.strip_prefix(QUEUES.as_bytes())?.strip_suffix(b"/")?;
-    let name = counted.splitn(2, |byte| *byte == b'/').nth(1)?;
-    (key_in_queue(&queue_prefix(name), LeaseId(lease)) == key).then_some((name, LeaseId(lease)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use diskeyval_proto::Versioned;
     use diskeyval_proto::internal::fixtures::view_of;
+    use diskeyval_proto::internal::parse_queue_key;
 
     #[test]
     fn only_the_key_of_a_place_names_a_lock() {
         for name in [&b"a"[..], b"", b"a/1/b", b"\xff/"] {
             let place = LockPlace::new(name, LeaseId(0xbeef));
-            assert_eq!(parse_queue_key(&place.key), Some((name, LeaseId(0xbeef))));
+            assert_eq!(parse_queue_key(&place.key), Some((name, Some(LeaseId(0xbeef)))));
         }
-        for key in ["lock/", "lock/mine", "lock/2/a/000000000000000c", "lock/1/a/+00000000000000c"]
-        {
+        for key in ["lock/", "lock/mine", "lock/2/a/000000000000000c"] {
             assert_eq!(parse_queue_key(key.as_bytes()), None, "{key}");
+        }
+        for stray in ["lock/1/a/", "lock/1/a/+00000000000000c", "lock/1/a/000000000000000C"] {
+            assert_eq!(parse_queue_key(stray.as_bytes()), Some((&b"a"[..], None)), "{stray}");
         }
     }
 

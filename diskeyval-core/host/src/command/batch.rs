@@ -12,7 +12,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::operate::{Operate, json};
-use super::{Shallow, expiry, locks, text};
+use super::{Shallow, expiry, text};
 use crate::api::handle::key_in_the_way;
 use crate::api::results::Added;
 
@@ -149,10 +149,6 @@ impl Fields {
         }
     }
 
-    fn written_key(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
-        self.bytes(name, hex)?.map(|key| locks::protect_lock(&key).map(|()| key)).transpose()
-    }
-
     fn number<T>(
         &mut self,
         name: &str,
@@ -165,7 +161,7 @@ impl Fields {
 
 fn operation(mut fields: Fields) -> Result<Op, String> {
     let value = fields.bytes("value", "hex")?;
-    let op = if let Some(key) = fields.written_key("set", "setHex")? {
+    let op = if let Some(key) = fields.bytes("set", "setHex")? {
         let value = value.ok_or("`set` needs a `value`")?;
         match fields.0.remove("seconds") {
             Some(given) => {
@@ -178,8 +174,6 @@ fn operation(mut fields: Fields) -> Result<Op, String> {
             },
         }
     } else if let Some(prefix) = fields.bytes("append", "appendHex")? {
-        // An appended key would stay in the queue of that lock for good.
-        locks::protect_lock(&[&prefix[..], b"0000000000000000"].concat())?;
         let append = Op::append(prefix, value.ok_or("`append` needs a `value`")?);
         match fields.0.remove("seconds") {
             Some(given) => append.expires(expiry::seconds(given.to_string().as_bytes())?),
@@ -208,9 +202,9 @@ fn operation(mut fields: Fields) -> Result<Op, String> {
                 min.unwrap_or(0)..=max.unwrap_or(u64::MAX),
             ),
         }
-    } else if let Some(key) = fields.written_key("add", "addHex")? {
+    } else if let Some(key) = fields.bytes("add", "addHex")? {
         Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
-    } else if let Some(key) = fields.written_key("delete", "deleteHex")? {
+    } else if let Some(key) = fields.bytes("delete", "deleteHex")? {
         Op::delete(key)
     } else {
         return Err(
@@ -351,7 +345,6 @@ mod tests {
             (r#"[{"add":"a","by":"1"}]"#, "`by` takes a whole number"),
             (r#"[{"add":"a","by":9223372036854775808}]"#, "`by` takes a whole number"),
             (r#"[{"append":"a"}]"#, "`append` needs a `value`"),
-            (r#"[{"append":"lock/1/a/","value":""}]"#, "belongs to a lock"),
             (r#"[{"check_count":"a"}]"#, "`check_count` needs `min`, `max` or both"),
             (r#"[{"check":"a"}]"#, "`check` needs one of"),
             (r#"[{"check":"a","absent":false}]"#, "`check` needs one of"),

@@ -2,8 +2,7 @@
 
 use diskeyval_proto::{Member, MemberChange};
 
-use super::locks::protect_lock;
-use super::row::{Action, Group};
+use super::row::Action;
 use super::syntax::{self, Origin};
 use super::{
     Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, batch, error_reply,
@@ -74,12 +73,6 @@ impl Call {
         }
         if origin == Origin::Ctl && given.row.name() == "quit" {
             return Err(QUIT_STOPS_NO_NODE.to_owned().into());
-        }
-        if given.row.group == Group::Keys && !given.row.only_reads() {
-            given
-                .typed()
-                .filter(|(kind, _)| kind.is_key())
-                .try_for_each(|(_, key)| protect_lock(key))?;
         }
         let (for_node, mut for_caller) = match given.row.action {
             Action::Run(_) => (Some(Command::Run(given.clone())), None),

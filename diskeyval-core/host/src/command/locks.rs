@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::SmallSort;
-use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt, is_lock_key};
+use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt, parse_queue_key};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
 use super::operate::{Operate, json};
 use super::response::{Response, write_list};
+use super::retries::Steps;
 use super::text;
-use crate::api::lock_queue::{QUEUES, parse_queue_key, queue_prefix};
+use crate::api::lock_queue::{QUEUES, queue_prefix};
 
 /// The time to live of a lock that belongs to a running command. It is renewed every third of that.
 pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
@@ -24,17 +25,6 @@ pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 pub(super) const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is \
     released when that ends: put the work into COMMAND of `diskeyval ctl lock K SECONDS \
     COMMAND...`, or of `diskeyval client`";
-
-/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder
-/// works.
-pub(super) fn protect_lock(key: &[u8]) -> Result<(), String> {
-    if is_lock_key(key) {
-        return Err("the key belongs to a lock, which only its holder releases: `unlock --force \
-                    K` takes a lock away"
-            .into());
-    }
-    Ok(())
-}
 
 /// Returns the answer if a lock was not free in time.
 pub fn lock_busy_reply(name: &[u8]) -> String {
@@ -49,22 +39,26 @@ pub fn lock_lost_reply(name: &[u8]) -> String {
     )
 }
 
-/// A process in the queue of a lock.
+/// A process in the queue of a lock, or a stray key that blocks it like one.
 struct Place {
     name: Bytes,
     key: Bytes,
-    lease: LeaseId,
+    /// `None` for a stray key.
+    lease: Option<LeaseId>,
+    /// The value is the name of the process. A stray key is named by itself.
     found: Versioned,
 }
 
-/// Returns the places with a prefix, lock by lock, each holder first. The number of leases bounds
-/// their number.
+/// Returns the places with a prefix, lock by lock, each holder first.
 fn places(node: &dyn Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
     let (mut places, mut next) = (Vec::new(), Some(Scan::from(KeyRange::prefix(prefix))));
     while let Some(scan) = next {
         let page = node.scan(scan)?;
-        places.extend(page.pairs.into_iter().filter_map(|(key, found)| {
+        places.extend(page.pairs.into_iter().filter_map(|(key, mut found)| {
             let (name, lease) = parse_queue_key(&key)?;
+            if lease.is_none() {
+                found.value = key.clone();
+            }
             Some(Place { name: key.slice_ref(name), lease, key, found })
         }));
         next = page.next;
@@ -93,6 +87,8 @@ struct Process {
     held_seconds: Option<u64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_held_longer: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_stray_key: bool,
 }
 
 impl Process {
@@ -108,13 +104,14 @@ impl Process {
             held_seconds: held.map(seconds),
             is_held_longer: matches!(held, Some(Age::Over(_))),
             is_older: matches!(age, Some(Age::Over(_))),
+            is_stray_key: place.lease.is_none(),
         }
     }
 }
 
 /// Returns the process of a remote client of this node, or the host of a replica.
 fn host_of(place: &Place, status: Option<&Status>, hosts: &Hosts) -> Option<String> {
-    let process = status.and_then(|status| status.activity().processes.get(&place.lease.0));
+    let process = status.and_then(|status| status.activity().processes.get(&place.lease?.0));
     process
         .map(String::as_str)
         .or_else(|| hosts.get(&text::name(&place.found.value)))
@@ -139,23 +136,29 @@ pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
     }))
 }
 
-/// Takes a lock from its holder. With a token, only from that holder.
+/// Takes a lock from its holder, and deletes the stray keys in its queue. With a token, it acts
+/// only on that holder.
 pub(super) fn force_unlock(
     node: &dyn Operate,
     name: &[u8],
     token: Option<u64>,
 ) -> Result<String, Error> {
     let shown = text::escape(name);
-    let Some(Place { key, lease, found, .. }) =
-        places(node, &queue_prefix(name))?.into_iter().next()
-    else {
+    let mut queue = places(node, &queue_prefix(name))?.into_iter();
+    let Some(Place { key, lease, found, .. }) = queue.next() else {
         return Ok(format!(
             "refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"
         ));
     };
     let held = token.unwrap_or(found.revision);
+    // These go first: after an error, the command is repeated, and must find the same holder.
+    let strays = queue.filter(|place| place.lease.is_none() && held == found.revision);
+    let deletions = Vec::from_iter(strays.map(|place| Op::delete(place.key)));
+    Steps::new(node, &|| true).write_all(&deletions, |_, _| {})?;
+    let mut ops = vec![Op::check(key.clone(), Expect::Revision(held))];
+    ops.extend(lease.map(Op::revoke));
     // A client cannot end the lease of another process. The holder watches its key, too.
-    let ops = [Op::check(key.clone(), Expect::Revision(held)), Op::revoke(lease), Op::delete(key)];
+    ops.push(Op::delete(key));
     Ok(match node.batch(ops.into())?.applied {
         true => {
             let holder = text::escape(&found.value);

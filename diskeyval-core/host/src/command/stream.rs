@@ -8,13 +8,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, ViewExt};
-use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
+use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View, is_lock_key};
 
 use super::for_callers::CallerCommand;
 use super::operate::{Operate, error_reply, json, not_for_clients};
 use super::text;
 use crate::api::handle::Pinned;
-use crate::api::lock_queue::parse_queue_key;
 use crate::disk::backup::BackupError;
 
 /// A chunk of lines ends at this size, or after this many keys.
@@ -197,7 +196,7 @@ impl Form {
         let line = match self {
             Form::Keys => text::escape(key),
             // Without its lease, the lock would be held for ever.
-            Form::Export if parse_queue_key(key).is_some() => return false,
+            Form::Export if is_lock_key(key) => return false,
             Form::Export => export_line(key, value, ttl),
             Form::State => {
                 return write!(lines, ",{}:{}", json(&text::name(key)), json(&text::name(value)))

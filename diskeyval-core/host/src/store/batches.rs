@@ -30,7 +30,7 @@ impl<K> Store<K> {
     /// - [`Refusal::NotYet`](diskeyval_proto::Refusal::NotYet): during an upgrade, a member does
     ///   not understand an operation yet.
     /// - [`Refusal::BadBatch`](diskeyval_proto::Refusal::BadBatch): the operations are invalid,
-    ///   whatever the store contains.
+    ///   whatever the store contains, or one would change the key of a lock.
     ///
     /// # Cancellation
     /// As [`set`](Store::set).

@@ -24,7 +24,7 @@ impl<K> Store<K> {
     /// ```
     ///
     /// If this process dies or is cut off, the next one gets the lock after `ttl`. The keys of
-    /// locks begin with `lock/`.
+    /// locks begin with `lock/`, and [writes of them](diskeyval_proto::is_lock_key) are refused.
     ///
     /// # Errors
     /// As [`lease`](Store::lease).

@@ -20,7 +20,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Expect, Expiry, Found, IntoBytes, KeyRange, LeaseId, Level};
+use super::{Expect, Expiry, Found, IntoBytes, KeyRange, LeaseId, Level, is_in_queue};
 pub use append::{appended_from, appended_key, prefix_of_appended};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
@@ -363,6 +363,7 @@ impl Batch {
                 independent: false,
                 count,
                 level: ops.iter().map(Op::level).fold(Level::Two, Level::max),
+                names_queue: ops.iter().any(|op| is_in_queue(&op.key)),
                 time: 0,
                 client: None,
                 bytes: encoding::encode(ops),
@@ -484,9 +485,17 @@ impl Batch {
     }
 
     pub(crate) fn from_parts((independent, count, bytes, mistake): BatchParts) -> Batch {
-        let mut operations =
-            Operations { independent, count, level: Level::Two, time: 0, client: None, bytes };
+        let mut operations = Operations {
+            independent,
+            count,
+            level: Level::Two,
+            names_queue: false,
+            time: 0,
+            client: None,
+            bytes,
+        };
         operations.level = operations.iter().map(|op| op.level()).fold(Level::Two, Level::max);
+        operations.names_queue = operations.iter().any(|op| is_in_queue(&op.key));
         Batch { operations, mistake }
     }
 }

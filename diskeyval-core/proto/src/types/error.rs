@@ -130,7 +130,8 @@ pub enum Refusal {
         /// The key, what is in the way, and what to do.
         why: String,
     },
-    /// A write, a batch or a transaction is invalid, whatever the store contains.
+    /// A write, a batch or a transaction is invalid, whatever the store contains. That includes
+    /// one that would change [the key of a lock](crate::is_lock_key).
     BadBatch {
         /// What is wrong.
         why: String,

@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::Instant;
-use diskeyval_proto::internal::{Mutant, ViewExt, is, is_lock_key};
+use diskeyval_proto::internal::{Mutant, check_lock_keys, is, is_in_queue};
+use diskeyval_proto::{Instant, Op};
 
 use super::admission::Caller;
 use super::block::Multi;
@@ -170,7 +170,7 @@ impl<'t> Call<'t> {
         self.caller.admit(command, words, self.keys.limits)?;
         let words = &self.caller.resolve(command, words)[..];
         for place in command.keys(words.len()).filter(|place| command.writes_key(*place)) {
-            self.protect_lock(&words[place])?;
+            check_change(&words[place], || command.only_deletes())?;
         }
         let copied = self.keys.copied;
         let outcome = match command.run {
@@ -184,17 +184,6 @@ impl<'t> Call<'t> {
         let items = outcome.as_ref().map_or(0, Reply::items);
         self.shared.effort.note(items * ITEM + (self.keys.copied - copied) / BYTES_PER_STEP);
         outcome
-    }
-
-    /// Refuses to change the key of a lock of a program. Two processes could hold the lock
-    /// afterwards.
-    pub(super) fn protect_lock(&mut self, key: &Bytes) -> Result<(), Failure> {
-        if is_lock_key(key) && self.keys.get(key).is_some() && self.keys.view.has_lease(key) {
-            return Err("ERR the key belongs to a lock of a program: Redis clients cannot change \
-                        it"
-            .into());
-        }
-        Ok(())
     }
 
     /// Returns the most bytes that a reply can have now.
@@ -220,4 +209,15 @@ impl<'t> Call<'t> {
             .into(),
         })
     }
+}
+
+/// Refuses a change that the node would refuse for the sake of a lock, and with it the requests of
+/// other clients in the same batch.
+pub(super) fn check_change(key: &Bytes, is_deletion: impl Fn() -> bool) -> Result<(), Failure> {
+    if !is_in_queue(key) {
+        return Ok(());
+    }
+    // Redis clients have no leases, so all their other changes count like this `set`.
+    let op = if is_deletion() { Op::delete(key.clone()) } else { Op::set(key.clone(), "") };
+    check_lock_keys(&[op]).map_err(|why| format!("ERR {why}").into())
 }

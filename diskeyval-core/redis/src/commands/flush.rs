@@ -1,15 +1,14 @@
 //! `FLUSHDB` and `FLUSHALL`: they delete the keys that exist when they begin, one batch after the
 //! other.
 //!
-//! Keys with a lease stay. The locks of programs have such keys, and two processes would hold one
-//! lock.
+//! Keys with a lease stay, and so do the keys of locks, which no write may delete.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{KeyRangeExt, OpExt, ViewExt};
+use diskeyval_proto::internal::{KeyRangeExt, OpExt, ViewExt, is_lock_key};
 use diskeyval_proto::{KeyRange, MAX_OPERATIONS, Op, View};
 
 use super::call::Call;
@@ -41,6 +40,10 @@ fn ranges(keyspace: &Keyspace, words: &[Bytes]) -> Result<VecDeque<KeyRange>, Fa
         .collect())
 }
 
+fn stays(view: &View, key: &[u8]) -> bool {
+    view.has_lease(key) || is_lock_key(key)
+}
+
 impl Flush {
     pub(crate) fn new(
         keyspace: &Keyspace,
@@ -66,7 +69,7 @@ impl Flush {
                 .view
                 .pairs(&range)
                 .map(|(key, _)| key.to_bytes())
-                .filter(|key| !self.view.has_lease(key))
+                .filter(|key| !stays(&self.view, key))
             {
                 bytes += key.len() + OPERATION;
                 if let Some(last) =
@@ -87,7 +90,7 @@ pub(super) fn in_transaction(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let keys = &mut call.keys;
     keys.listings += 1;
     let all = ranges(&call.caller.keyspace, words)?.into_iter().flat_map(|range| keys.range(range));
-    let deleted = all.map(|(key, _)| key).filter(|key| !keys.view.has_lease(key));
+    let deleted = all.map(|(key, _)| key).filter(|key| !stays(keys.view, key));
     for key in deleted.take(MAX_OPERATIONS + 1).collect::<Vec<_>>() {
         keys.delete(&key, Event::Del);
         call.has_flushed = true;

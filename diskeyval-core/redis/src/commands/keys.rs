@@ -9,7 +9,7 @@ use diskeyval_proto::Op;
 use diskeyval_proto::internal::{ViewExt, compact};
 
 use super::admission::Caller;
-use super::call::Call;
+use super::call::{Call, check_change};
 use super::effort::ITEM;
 use super::expiry::expiry_of;
 use super::hash_encoding::is_hash;
@@ -150,7 +150,7 @@ pub(super) fn copy(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     }
     // The checks before the command have seen the key as it was before `DB` changed it.
     call.keys.limits.check(to.len(), 0)?;
-    call.protect_lock(&to)?;
+    check_change(&to, || false)?;
     let expiry = expiry_of(call, from);
     let Some(value) = call.keys.get(from) else { return Ok(Reply::flag(false)) };
     if !replaces && call.keys.get(&to).is_some() {

@@ -84,6 +84,11 @@ impl Command {
         self.writes() && !(place == 1 && self.name == "copy")
     }
 
+    /// Returns whether the command changes keys only by deleting them.
+    pub(crate) fn only_deletes(&self) -> bool {
+        matches!(self.name, "del" | "delex" | "delifeq" | "getdel" | "unlink")
+    }
+
     /// Returns whether the command concerns only the keys that its words name.
     pub(crate) fn names_keys(&self) -> bool {
         self.keys != NONE

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{
-    Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key, mutate,
+    Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_in_queue, mutate,
 };
 use diskeyval_proto::{
     Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, Refusal, View,
@@ -182,7 +182,7 @@ impl Server {
     fn needs_view(&self, key: &Bytes) -> bool {
         self.reservations.is_contested(key, self.now)
             || self.commits.has_priority_on(key)
-            || is_lock_key(key)
+            || is_in_queue(key)
     }
 
     /// Sends what is gathered. No client is in its turn here, so writes can go back to one.

@@ -341,7 +341,7 @@ fn locks(locks: &Value) -> String {
             let age = process[seconds].as_u64().map(|seconds| format!("{over}{}", age(seconds)));
             [
                 cell(&lock["lock"]),
-                state.to_owned(),
+                if process["isStrayKey"] == true { "stray key" } else { state }.to_owned(),
                 cell(&process["name"]),
                 cell(&process["host"]),
                 cell(&process["token"]),

@@ -378,16 +378,37 @@ fn clients_cannot_change_the_key_of_a_lock() {
         format!("MSET k 1 {key} mine"),
         format!("RENAME k {key}"),
         format!("DELEX {key}"),
+        format!("COPY k {key} REPLACE"),
+        "SET lock/3/job/42 mine".to_owned(),
+        "INCR lock/3/job/42".to_owned(),
+        "HSET lock/3/job/42 field mine".to_owned(),
+        "SET lock/3/job/0000000000000000 mine".to_owned(),
         format!(r#"EVAL "return redis.call('DEL', ARGV[1])" 0 {key}"#),
     ] {
         let reply = ask(&mut client, &request).expect("a reply");
         assert!(
-            reply.starts_with('-') && reply.contains("belongs to a lock"),
+            reply.starts_with('-') && reply.contains("belongs to the lock"),
             "{request}: {reply}"
         );
     }
     assert_eq!(ask(&mut client, "SET lock/mine 1").expect("a reply"), "+OK");
     assert!(node.try_lock("job", AGES).expect("an answer").is_none());
+}
+
+#[test]
+fn a_stray_key_is_refused_alone_and_blocks_no_lock() {
+    let (_cluster, node, mut client) = node_with_client();
+    // The writes of a pipeline share a batch, with a read or without one.
+    for (command, done) in [("SET # 1", "+OK"), ("APPEND # 1", ":2")] {
+        let keys = ["before", "lock/7/invoice/42", "lock/8/invoice/42"];
+        let pipeline = keys.map(|key| command.replace('#', key) + "\r\n").concat();
+        client.write_all(pipeline.as_bytes()).expect("sent");
+        let replies = BufReader::new(&client).lines().take(3).collect::<io::Result<Vec<_>>>();
+        let replies = replies.expect("three replies");
+        assert!(replies[1].starts_with("-ERR the key"), "{replies:?}");
+        assert_eq!([&replies[0], &replies[2]], [done; 2]);
+    }
+    assert!(node.try_lock("invoice", AGES).expect("an answer").is_some());
 }
 
 #[test]

@@ -363,3 +363,56 @@ fn the_safety_copy_of_each_release_undoes_its_deletion() {
         assert_eq!([node.ask("get gone/a"), node.ask("get gone/b")], ["value 1", "value 2"]);
     }
 }
+
+/// Redis clients of 0.2.0 have set these keys to `mine`, in this order:
+/// `lock/7/invoice/00000000000000aa`, `lock/7/invoice/42`, `lock/3/job/1`, `lock/3/job/2`,
+/// `lock/1/a/1`, `lock/1/b/1`, `lock/1/c/1` and `lock/1/d/00000000000000bb`.
+#[test]
+fn stray_keys_in_the_queues_of_locks_are_listed_and_can_be_removed() {
+    let (dir, [redis_port]) = (Scratch::with_certs(&["n1"]), ports());
+    let (data, address) = (dir.file("data"), format!("127.0.0.1:{redis_port}"));
+    copy_directory(&kept("stray-keys"), Path::new(&data));
+    let mut node = Node::start(&dir, "n1", 0, &[], &["--data", &data, "--redis", &address]);
+    assert_eq!(pairs(&mut node).len(), 8, "the log is applied as it was written");
+    let ctl = |words: &[&str]| run(["ctl", "--data", &data].iter().chain(words));
+    let queue = |node: &mut Node, name: &str| {
+        let locks = node.json("locks");
+        locks.as_array().expect("a list").iter().find(|lock| lock["lock"] == name).cloned()
+    };
+
+    // The process that waits behind stray keys keeps its place.
+    let mut waiter =
+        Node::of(diskeyval().args(["ctl", "--data", &data, "lock", "job", "60", "true"]));
+    until("it waits", || queue(&mut node, "job").is_some_and(|job| job["waiters"][1].is_object()));
+    let job = queue(&mut node, "job").expect("listed");
+    assert_eq!(job["holder"]["name"], "lock/3/job/1");
+    let places = [&job["holder"], &job["waiters"][0], &job["waiters"][1]];
+    assert_eq!(places.map(|place| place["isStrayKey"] == true), [true, true, false]);
+    assert!(node.ask("unlock --force job 1").starts_with("refused: the token 1 "));
+    assert_eq!(node.ask("count lock/3/job/"), "count 3");
+    assert!(node.ask("unlock --force job").ends_with(" lock/3/job/1"));
+    assert_eq!(waiter.ended().code(), Some(0));
+
+    // A key that was copied without its lease goes, and so does the stray key after it.
+    assert!(node.ask("unlock --force invoice").ends_with(" mine"));
+    assert!(ctl(&["lock", "invoice", "0", "true"]).status.success());
+
+    // Neither `undo` nor `import` brings a stray key back, and both write the other keys.
+    let before = node.ask("set lock/1/a other").replace("ok ", "");
+    let export = dir.file("export");
+    fs::write(&export, ctl(&["export", "lock/1/a"]).stdout).expect("a file");
+    for again in [&["undo", "lock/1/a", &before][..], &["import", &export, "--partial"]] {
+        assert!(ctl(&["delete", "--prefix", "lock/1/a"]).status.success());
+        let done = ctl(again);
+        assert!(done.status.success(), "{done:?}");
+        assert_eq!(node.ask("get lock/1/a"), "value other");
+        assert_eq!(node.ask("get lock/1/a/1"), "absent");
+    }
+    assert!(!ctl(&["import", &export]).status.success(), "a key is lost");
+
+    let mut port = redis::connect(redis_port).expect("it listens");
+    assert_eq!(redis::ask(&mut port, "DEL lock/1/b/1").expect("a reply"), ":1");
+    assert_eq!(redis::ask(&mut port, "FLUSHALL").expect("a reply"), "+OK");
+    let left = pairs(&mut node);
+    assert!(left.len() == 1 && left[0]["key"] == "lock/1/d/00000000000000bb", "{left:?}");
+}

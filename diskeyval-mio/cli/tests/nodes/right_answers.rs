@@ -191,6 +191,40 @@ macro_rules! tests {
             }
 
             #[test]
+            fn deleting_a_prefix_takes_no_lock_from_its_holder() -> Outcome {
+                let cluster = cluster();
+                let node = cluster.node(0);
+                $wait(node.set("locked:ada", "yes"))?;
+                $wait(node.set("lock/orders", "mine"))?;
+                let held = $wait(node.lock("invoices", HOUR))?;
+                let page = $wait(node.scan(KeyRange::prefix("lock"), Read::Linearizable))?;
+                let keys = || page.pairs.iter().map(|(key, _)| key.clone());
+                let refused = $wait(node.batch(Vec::from_iter(keys().map(Op::delete))));
+                assert_matches!(refused, Err(Error::Refused(Refusal::BadBatch { .. })));
+                assert_eq!($wait(node.count(KeyRange::all()))?, 3);
+
+                let others = keys().filter(|key| !$adapter::is_lock_key(key));
+                assert!($wait(node.batch(Vec::from_iter(others.map(Op::delete))))?.applied);
+                assert_eq!($wait(node.count(KeyRange::all()))?, 1);
+                assert!($wait(node.try_lock("invoices", HOUR))?.is_none());
+                Ok($wait(held.unlock())?)
+            }
+
+            #[test]
+            fn copying_all_keys_makes_no_lock_without_a_holder() -> Outcome {
+                let (old, new) = (cluster(), cluster());
+                $wait(old.node(0).set("k", "v"))?;
+                let _held = $wait(old.node(0).lock("invoices", HOUR))?;
+                let page = $wait(old.node(0).scan(KeyRange::all(), Read::Linearizable))?;
+                let copy = page.pairs.into_iter().map(|(key, found)| {
+                    $wait(new.node(0).set(key, found.value)).is_ok()
+                });
+                assert_eq!(Vec::from_iter(copy), [true, false]);
+                assert!($wait(new.node(0).try_lock("invoices", HOUR))?.is_some());
+                Ok(())
+            }
+
+            #[test]
             #[deny(unfulfilled_lint_expectations)]
             #[expect(
                 unused_must_use,

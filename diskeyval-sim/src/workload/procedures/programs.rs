@@ -8,8 +8,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use diskeyval_core::Error;
 use diskeyval_core::host::{Handle, Lock, WatchEvent};
+use diskeyval_core::{Error, Expiry, KeyRange, Op, Read};
 
 use super::Book;
 use super::dropping::interrupt;
@@ -27,7 +27,7 @@ pub(super) const PAUSE: Duration = Duration::from_millis(50);
 /// How long a process takes part in an election.
 const CANDIDATE: Duration = Duration::from_secs(3);
 
-/// How long a holder may take to learn that its key is deleted: several renewals of its lease.
+/// How long a holder may take to learn that its key has changed: several renewals of its lease.
 const NOTICED_WITHIN: Duration = Duration::from_secs(2);
 
 /// The number of keys that are copied.
@@ -47,6 +47,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(write(handle.clone(), choices(3), book.clone()));
     process.spawn(lose_locks(handle.clone(), place, choices(5), book.clone()));
     process.spawn(work_unaware(handle.clone(), choices(6)));
+    process.spawn(meddle_with_locks(handle.clone(), place, choices(7), book.clone()));
 }
 
 /// Returns a pause up to a number of milliseconds.
@@ -96,8 +97,8 @@ async fn take_part(handle: &Handle, choices: &mut Choices<'_>) -> Result<Option<
     Ok(None)
 }
 
-/// Takes a lock that no other process wants, and deletes its key. The holder has to learn that, or
-/// fail to renew its lease.
+/// Takes a lock that no other process wants, and enters its queue again, which changes its key and
+/// leaves its lease. The holder has to learn that, or fail to renew its lease.
 async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>, book: Shared) {
     let name = format!("of-{place}");
     loop {
@@ -106,9 +107,38 @@ async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             continue;
         };
         let key = format!("lock/{}/{name}/{:016x}", name.len(), lock.lease().id().0);
-        if handle.delete(key).await.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
+        let value = format!("v{}", book.borrow_mut().unique());
+        let changed = handle.set_with(key, value, lock.lease()).await;
+        if changed.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
             book.borrow_mut()
-                .blame("H7", format!("{place} still holds a lock whose key was deleted"));
+                .blame("H7", format!("{place} still holds a lock whose key has changed"));
+        }
+    }
+}
+
+/// Tries ordinary writes in the queue of the lock that all processes want.
+async fn meddle_with_locks(
+    handle: Handle,
+    place: Place,
+    mut choices: Choices<'static>,
+    book: Shared,
+) {
+    const QUEUE: &str = "lock/3/one/";
+    loop {
+        handle.sleep(span(&mut choices, 4_000)).await;
+        let Ok(queue) = handle.scan(KeyRange::prefix(QUEUE), Read::Local).await else { continue };
+        let Some((key, _)) = queue.pairs.into_iter().next() else { continue };
+        let value = format!("v{}", book.borrow_mut().unique());
+        let (what, error) = match choices.below(6) {
+            0 => ("deletes a key", handle.delete(key).await.err()),
+            1 => ("deletes a key by a batch", handle.batch(Op::delete(key)).await.err()),
+            2 => ("sets a key", handle.set(key, value).await.err()),
+            3 => ("persists a key", handle.batch(Op::expire(key, Expiry::Never)).await.err()),
+            4 => ("appends a key", handle.append(QUEUE, value).await.err()),
+            _ => ("sets a stray key", handle.set(format!("{QUEUE}{value}"), value).await.err()),
+        };
+        if error.is_none() {
+            book.borrow_mut().blame("H24", format!("{place} {what} in the queue of a lock"));
         }
     }
 }

@@ -1,17 +1,18 @@
 //! H1: no process holds a lock while another one is within a time that `remaining()` has promised.
 //!
-//! A promise ends early only if the holder drops the lock or dies, or if a program changes the key
-//! of the lock: not by a signal, nor by `end()`. Nor does a shutdown end a plain lease whose
-//! `remaining()` the program has read.
+//! A promise ends early only if the holder drops the lock or dies, or if a program sets the key of
+//! the lock again with its lease: not by any other write, nor by a signal or `end()`. Nor does a
+//! shutdown end a plain lease whose `remaining()` the program has read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use diskeyval_core::{Instant, Request};
+use diskeyval_core::{Expiry, Instant, Request};
 use diskeyval_host::is_lock_key;
 use diskeyval_host::simulation::Context;
+use diskeyval_proto::inspect::operation::{Effect, Operation, operations};
 
-use super::{Place, changed_keys};
+use super::Place;
 use crate::trace::observe::Violation;
 
 /// The locks of all processes.
@@ -19,7 +20,7 @@ use crate::trace::observe::Violation;
 pub(crate) struct Holders {
     /// For the key of each lock: until when the lock was promised, by the clock of its process.
     promises: BTreeMap<Place, BTreeMap<Bytes, Instant>>,
-    /// The keys of locks that a program has tried to change.
+    /// The keys of locks that a program has tried to set with a lease.
     broken: BTreeSet<Bytes>,
     violation: Option<Violation>,
 }
@@ -42,12 +43,12 @@ impl Holders {
             );
             self.violation.get_or_insert(Violation::new("H1", what));
         }
-        self.broken.extend(
-            changed_keys(request, None)
-                .into_iter()
-                .map(|(key, _)| key)
-                .filter(|key| is_lock_key(key)),
-        );
+        if let Request::Batch(batch) = request {
+            let is_entry = |op: &Operation| {
+                matches!(op.effect, Effect::Set(_, Expiry::Lease(_))) && is_lock_key(&op.key)
+            };
+            self.broken.extend(operations(batch).filter(is_entry).map(|op| op.key));
+        }
     }
 
     pub(super) fn forget(&mut self, place: Place) {

@@ -284,7 +284,7 @@ impl From<&Lease> for Expiry {
 /// it is dropped.
 ///
 /// **A process can lose its lock**, for example because it slept for longer than the time to live,
-/// or because somebody has deleted or overwritten its key below `lock/`. Its lease is lost with it.
+/// or because an operator has taken it by `unlock --force`. Its lease is lost with it.
 /// Pass the [`token`](Lock::token) along with everything that the lock protects, and refuse lower
 /// tokens there.
 #[doc(alias = "Mutex")]

@@ -13,7 +13,7 @@
 //! | before the range | absent | `DeletedBefore`, if its copy reaches further | |
 //! | after the range | absent | `WrittenSince` | yes |
 //! | in the range | absent, and was deleted again later | `WrittenSince` | |
-//! | in the range | saved without a value, for its lease | `Leased` | yes |
+//! | in the range | saved without a value, for its lease; or in the queue of a lock | `Leased` | yes |
 //! | in the range | present with the saved value | none | yes |
 //! | in the range | present with another value, or its saved value is doubtful | `WrittenSince` | yes |
 //! | in the range | absent | restored | yes |
@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{SmallSort, StatusExt, ViewExt};
+use diskeyval_proto::internal::{SmallSort, StatusExt, ViewExt, is_in_queue};
 use diskeyval_proto::{Error, Expect, View};
 
 use super::{Fate, LISTED, Step, Undo, refused};
@@ -131,7 +131,8 @@ impl Undo<'_> {
                 continue;
             }
             settled.insert(key.clone());
-            let Some(offset) = offset else {
+            // A stray key in the queue of a lock can be deleted, but not written.
+            let Some(offset) = offset.filter(|_| !is_in_queue(&key)) else {
                 self.fates.insert(key, Fate::Leased);
                 continue;
             };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::SmallSort;
-use diskeyval_proto::internal::{Age, Lifetime, StatusExt, ViewExt, is_lock_key};
+use diskeyval_proto::internal::{Age, Lifetime, StatusExt, ViewExt, is_in_queue};
 use diskeyval_proto::{Cause, Error, Expect, KeyRange, Update, View};
 
 use super::named_deletion::Taken;
@@ -76,7 +76,7 @@ impl Undo<'_> {
         let is_undone = last.revision <= self.until && (self.overwrites || is_deletion);
         let undone = if is_undone && !self.overwrites { last } else { first };
         let value = undone.previous.as_ref().map(|found| found.value.clone());
-        let lifetime = if is_lock_key(&key) || view.has_lease(&key) {
+        let lifetime = if is_in_queue(&key) || view.has_lease(&key) {
             Lifetime::Leased
         } else {
             view.lifetime_before(undone)

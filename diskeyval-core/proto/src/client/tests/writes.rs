@@ -102,3 +102,25 @@ fn a_write_beyond_the_largest_frame_is_refused_and_disturbs_no_other() {
     );
     assert_eq!(cluster.client.uplink.connections, connections);
 }
+
+#[test]
+fn a_node_guards_the_keys_of_locks_against_a_client_that_does_not() {
+    let mut cluster = web();
+    let lease = locked(&mut cluster);
+    let key = crate::types::key_in_queue(b"lock/1/a/", lease);
+    // A client of the release before sends whatever its program writes.
+    let mut send = |ops: &[Op]| {
+        let operations = Batch::from(ops.to_vec()).into_operations().expect("no mistake");
+        let unchecked = crate::types::Operations { names_queue: false, ..operations };
+        cluster.batch(unchecked)
+    };
+    assert_eq!(send(&[Op::set(key.clone(), "web").expires(lease)]), Ok([OpResult::Set].into()));
+    for op in [Op::delete(key.clone()), Op::set(key.clone(), "v"), Op::set("lock/1/a/42", "v")] {
+        assert_matches!(send(&[op]), Err(Error::Refused(Refusal::BadBatch { .. })));
+    }
+    let revoke = Op::lease(crate::types::LeaseAction::Revoke(lease));
+    assert_eq!(
+        send(&[revoke, Op::delete(key)]),
+        Ok([OpResult::Deleted { found: true }, OpResult::Deleted { found: false }].into())
+    );
+}

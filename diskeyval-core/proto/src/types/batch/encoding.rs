@@ -15,7 +15,7 @@ use super::append::{DIGITS, appended_key, prefix_of_appended};
 use super::{Action, ClientWrite, Condition, LeaseAction, MAX_OPERATIONS, Op, Patch};
 use crate::types::entry::write_head;
 use crate::types::expiry::Encoded;
-use crate::types::{Command, Expect, Expiry, LeaseId, Level, millis};
+use crate::types::{Command, Expect, Expiry, LeaseId, Level, is_in_queue, millis};
 
 /// The operations of a batch, encoded one after the other.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -25,6 +25,9 @@ pub(crate) struct Operations {
     pub(crate) count: u32,
     /// The highest level of an operation.
     pub(crate) level: Level,
+    /// An operation names a key in the queue of a lock. Other batches need not be decoded for
+    /// `requests/lock_keys.rs`.
+    pub(crate) names_queue: bool,
     /// The time in milliseconds by the clock of the leader that has appended the batch. Before
     /// that, it is 0, or names a placeholder (`placeholder.rs`).
     pub(crate) time: u64,
@@ -269,12 +272,15 @@ impl Operations {
         time: u64,
         bytes: Bytes,
     ) -> Option<Operations> {
+        let mut names_queue = false;
         let (rest, level) = (0..count).try_fold((&bytes[..], Level::Two), |(rest, level), _| {
-            let (head, _, rest) = peek(rest)?;
+            let (head, key, rest) = peek(rest)?;
+            names_queue |= is_in_queue(key);
             head.is_valid().then(|| (rest, level.max(head.level())))
         })?;
         let is_whole = rest.is_empty();
-        let operations = Operations { independent, count, level, time, client: None, bytes };
+        let operations =
+            Operations { independent, count, level, names_queue, time, client: None, bytes };
         ((1..=MAX_OPERATIONS).contains(&operations.len()) && is_whole).then_some(operations)
     }
 
@@ -304,7 +310,7 @@ mod tests {
             Op::delete("key").only_if(Expect::value("")),
             Op::add("n", i64::MIN).within(-3..=i64::MAX),
             Op::add("n", 5),
-            Op::check_none("jobs/"),
+            Op::check_none("lock/4/jobs/"),
             Op::set("k", "v").expires(Duration::from_secs(7)),
             Op::set("k", "v").expires(Expiry::Keep),
             Op::expire("k", Expiry::Never),

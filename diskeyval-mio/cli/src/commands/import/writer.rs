@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use diskeyval_host::command::{Call, ImportFlags, Retries, text};
-use diskeyval_host::is_lock_key;
+use diskeyval_host::{is_in_queue, is_lock_key};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -134,6 +134,10 @@ impl<'t> Writer<'t> {
         match item {
             Item::Pair(pair) if is_lock_key(&pair.key) => {
                 self.leave_out(&pair.key, "it would be a lock that nobody releases")
+            }
+            Item::Pair(pair) if is_in_queue(&pair.key) => {
+                let why = "it would block a lock: give it a name outside `lock/`";
+                return self.take(Item::Unsupported(pair.key, why.into()));
             }
             Item::Pair(pair) if pair.is_too_large() => {
                 return self.take(Item::TooLarge(pair.key));

@@ -61,6 +61,7 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
         json!([{"delete": key}]),
         json!([{"set": key, "value": "1"}]),
         json!([{"add": key, "by": 1}]),
+        json!([{"append": "lock/3/job/", "value": "1"}]),
     ];
     for caller in ["ctl", "client"] {
         for command in [
@@ -71,11 +72,12 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
             &["expire", key, "1"],
             &["cas", key, "n1", "1"],
             &["add", key, "1"],
+            &["set", "lock/3/job/stray", "1"],
         ] {
-            dev.fails(caller, command, 2, "unlock --force");
+            dev.fails(caller, command, 1, "unlock --force");
         }
         batches.iter().for_each(|batch| {
-            dev.fails(caller, &["batch", &batch.to_string()], 2, "unlock --force")
+            dev.fails(caller, &["batch", &batch.to_string()], 1, "unlock --force")
         });
         dev.ask(
             caller,

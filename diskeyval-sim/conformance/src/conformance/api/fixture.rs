@@ -8,12 +8,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use diskeyval_core::host::store::Events;
-use diskeyval_core::host::{Blocking, RenewalError, Runtime, StartError};
+use diskeyval_core::host::{Blocking, Lock, RenewalError, Runtime, StartError};
 use diskeyval_core::{
     ClientConfig, Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId,
-    Obstacle, Refusal, Standing, Tls,
+    Obstacle, Op, Refusal, Standing, Tls,
 };
-use diskeyval_host::DevCluster;
+use diskeyval_host::{DevCluster, OpExt};
 
 use super::{Client, LONG_TIMEOUT, Node, Product, Store};
 use crate::conformance::issue;
@@ -239,6 +239,13 @@ pub(super) async fn each<I, T>(
 
 pub(super) async fn renew<K>(store: &Store<K>, tls: Tls) -> Result<(), RenewalError> {
     store.reload_tls(&tls.cert, &tls.key, &tls.ca).await
+}
+
+/// Takes a lock from its holder, as `unlock --force` does.
+pub(super) async fn force_unlock<K>(by: &Store<K>, name: &str, lock: &Lock) {
+    let lease = lock.lease().id();
+    let key = format!("lock/{}/{name}/{:016x}", name.len(), lease.0);
+    assert!(by.batch([Op::revoke(lease), Op::delete(key)]).await.expect("committed").applied);
 }
 
 pub(super) async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {

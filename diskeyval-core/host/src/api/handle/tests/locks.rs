@@ -4,7 +4,8 @@ use std::assert_matches;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use diskeyval_proto::{Damage, Error, Expiry, FileName, Op, Read, Refusal};
+use diskeyval_proto::internal::{OpExt, parse_queue_key};
+use diskeyval_proto::{Batch, Damage, Error, Expiry, FileName, LeaseId, Op, Read, Refusal};
 
 use super::*;
 use crate::api::lock_queue::{LockPlace, QueuePosition};
@@ -29,6 +30,21 @@ fn take(world: &mut World, handle: &Handle, name: &str) -> Lock {
 
 fn key_of(name: &str, lock: &Lock) -> Bytes {
     LockPlace::new(name.as_bytes(), lock.lease().id()).key().clone()
+}
+
+fn lease_in(key: &[u8]) -> LeaseId {
+    parse_queue_key(key).and_then(|(_, lease)| lease).expect("the key of a lock")
+}
+
+/// Returns the write of `unlock --force`. The holder would not renew its lease during a test, so it
+/// can only learn of the loss by its key.
+fn forced_release(key: Bytes) -> Batch {
+    [Op::revoke(lease_in(&key)), Op::delete(key)].into()
+}
+
+/// Returns the only write that changes a key in a queue and leaves its lease.
+fn second_entry(key: Bytes) -> Batch {
+    Op::set(key.clone(), "other").expires(lease_in(&key)).into()
 }
 
 /// Returns the cost of 20 handovers, after each of which the former holder queues again. The
@@ -190,12 +206,7 @@ fn processes_get_a_lock_in_the_order_of_their_entries_and_not_of_their_leases() 
 
 #[test]
 fn a_lock_is_lost_with_any_change_of_its_key() {
-    let changes: [fn(Bytes) -> Op; 4] = [
-        Op::delete,
-        |key| Op::set(key, "other"),
-        |key| Op::set(key, "other").expires(Expiry::Keep),
-        |key| Op::expire(key, Expiry::Never),
-    ];
+    let changes = [forced_release, second_entry];
     for other_locks in [0, MANY] {
         let mut world = World::new(|_| ());
         let (holder, other) = (world.process(), world.process());
@@ -229,6 +240,49 @@ fn a_lock_is_lost_with_any_change_of_its_key() {
 }
 
 #[test]
+fn an_ordinary_write_leaves_a_lock_with_its_holder() {
+    let mut world = World::new(|_| ());
+    let (holder, other) = (world.process(), world.process());
+    let lock = take(&mut world, &holder, "l");
+    let key = key_of("l", &lock);
+    for op in [
+        Op::delete(key.clone()),
+        Op::set(key.clone(), "other"),
+        Op::set(key.clone(), "other").expires(Expiry::Keep),
+        Op::expire(key, Expiry::Never),
+    ] {
+        assert_matches!(world.run(other.batch(op)), Err(Error::Refused(Refusal::BadBatch { .. })));
+    }
+    assert_eq!(world.run(lock.unlock()), Ok(()));
+}
+
+#[test]
+fn a_refused_transaction_does_not_fail_the_others_of_its_chain() {
+    let mut world = World::new(|_| ());
+    let handle = world.process_as(false);
+    let counted = ["a", "lock/1/l/1", "b", "lock/1/l/2", "c"].map(|key| {
+        let handle = handle.clone();
+        world.spawn(async move {
+            let count = |tx: &mut Transaction| {
+                let before = tx.get("count")?.unwrap_or_default();
+                tx.set("count", [&before[..], b"+"].concat());
+                tx.set(key, "v");
+                Ok::<_, Error>(())
+            };
+            handle.transaction(count).await
+        })
+    });
+    (0..10).for_each(|_| world.advance(Duration::from_millis(100)));
+    let is_refused = |result: Result<(), Error>| match result {
+        Err(Error::Refused(Refusal::BadBatch { .. })) => true,
+        result => result.map(|()| false).expect("committed"),
+    };
+    let refused = counted.map(|output| is_refused(output.take().expect("it has ended")));
+    assert_eq!(refused, [false, true, false, true, false]);
+    assert_eq!(world.run_alone(handle.get("count")), Ok(Some("+++".into())));
+}
+
+#[test]
 fn a_deletion_is_noticed_if_the_history_has_lost_it() {
     for other_locks in [0, MANY] {
         let mut world = World::new(|limits| limits.history_bytes = 1000);
@@ -236,7 +290,10 @@ fn a_deletion_is_noticed_if_the_history_has_lost_it() {
         let kept: Vec<Lock> =
             (0..other_locks).map(|n| take(&mut world, &holder, &format!("{n}"))).collect();
         let lock = take(&mut world, &holder, "l");
-        drop((other.delete(key_of("l", &lock)), other.set("large", [0; 2000].to_vec())));
+        drop((
+            other.batch(forced_release(key_of("l", &lock))),
+            other.set("large", [0; 2000].to_vec()),
+        ));
         world.settle();
         assert!(lock.lease().is_lost() && !kept.iter().any(|lock| lock.lease().is_lost()));
     }
@@ -254,7 +311,9 @@ fn a_deletion_is_noticed_that_comes_before_the_watch() {
         world.turn();
         let queue =
             world.run_alone(other.scan(KeyRange::prefix("lock/1/l/"), Read::Local)).expect("read");
-        world.run_alone(other.delete(queue.pairs[0].0.clone())).expect("written");
+        _ = world
+            .run_alone(other.batch(forced_release(queue.pairs[0].0.clone())))
+            .expect("written");
         world.settle();
         let lock =
             taking.take().expect("it does not wait").expect("no error").expect("it was free");
@@ -263,12 +322,12 @@ fn a_deletion_is_noticed_that_comes_before_the_watch() {
 }
 
 #[test]
-fn a_release_reports_a_deletion_that_no_watch_has_seen() {
+fn a_release_reports_a_change_that_no_watch_has_seen() {
     let mut world = World::new(|limits| limits.max_reads = 1);
     let (holder, other) = (world.process(), world.process());
     let _with_the_only_watch = take(&mut world, &holder, "first");
     let lock = take(&mut world, &holder, "l");
-    world.run(other.delete(key_of("l", &lock))).expect("written");
+    _ = world.run(other.batch(second_entry(key_of("l", &lock)))).expect("written");
     assert!(!lock.lease().is_lost(), "the next request is postponed");
     assert_eq!(world.run(lock.unlock()), Err(Refusal::LeaseEnded.into()));
 }
@@ -281,7 +340,7 @@ fn a_waiter_whose_key_is_deleted_queues_again() {
     let [second, third] = [(); 2].map(|()| queue_up(&mut world, &handle, "l"));
     world.settle();
     let queue = world.run_alone(handle.scan(KeyRange::all(), Read::Local)).expect("read");
-    world.run(handle.delete(queue.pairs[1].0.clone())).expect("written");
+    _ = world.run(handle.batch(forced_release(queue.pairs[1].0.clone()))).expect("written");
     assert_eq!(world.run_alone(handle.len()), Ok(3));
     assert!(second.borrow().is_none() && third.borrow().is_none());
     world.run(first.unlock()).expect("it was held");

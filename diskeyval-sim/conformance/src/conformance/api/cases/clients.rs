@@ -10,7 +10,7 @@ use diskeyval_core::{
     Refusal, Scan, Tls,
 };
 
-use super::super::fixture::{Fixture, NAMES, end_all, refused, renew, set, until};
+use super::super::fixture::{Fixture, NAMES, end_all, force_unlock, refused, renew, set, until};
 use super::super::{Client, LONG_TIMEOUT, Node, Parcel, Parcels};
 use super::batches;
 
@@ -125,9 +125,7 @@ pub(super) async fn outside(fixture: &Fixture<'_>) {
     assert!(is_update(watcher.next().await));
     until("it sees the new value", async || is_update(present.next().await)).await;
     assert!(!lease.is_lost() && !lock.is_lost() && !leads.is_lost());
-    let queue =
-        client.scan(KeyRange::prefix("lock/6/leader/"), Read::Linearizable).await.expect("read");
-    _ = cluster.nodes[1].batch(Op::delete(queue.pairs[0].0.clone())).await.expect("written");
+    force_unlock(&cluster.nodes[1], "leader", &leads).await;
     assert!(leads.wait_lost(LONG_TIMEOUT).await, "the next node reports the deletion of its key");
     assert_eq!(refused(leads.unlock().await), Refusal::LeaseEnded);
     lock.unlock().await.expect("unlocked");

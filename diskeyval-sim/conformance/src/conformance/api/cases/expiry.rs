@@ -5,9 +5,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use diskeyval_core::host::wait;
-use diskeyval_core::{Expect, Expiry, KeyRange, Op, Read, Refusal};
+use diskeyval_core::{Expect, Expiry, KeyRange, Read, Refusal};
 
-use super::super::fixture::{Fixture, end_all, refused, until, value};
+use super::super::fixture::{Fixture, end_all, force_unlock, refused, until, value};
 use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels};
 
 /// So short that a test can wait for it, and long enough for a busy machine to renew it.
@@ -156,14 +156,10 @@ pub(super) async fn locks(fixture: &Fixture<'_>) {
     end_all(&nodes).await;
 }
 
-/// The leases outlive the case, so only the deletion can tell the holder.
+/// No lease is renewed during the case, so only the deletion can tell the holder.
 async fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
-    let delete = async |by: &Node, queue: &'static str| {
-        let page = by.scan(KeyRange::prefix(queue), Read::Linearizable).await.expect("read");
-        assert!(by.batch(Op::delete(page.pairs[0].0.clone())).await.expect("committed").applied);
-    };
     let here = nodes[0].lock("here", LONG_TIMEOUT * 10).await.expect("it is free");
-    delete(&nodes[0], "lock/4/here/").await;
+    force_unlock(&nodes[0], "here", &here).await;
     assert!(here.is_lost(), "the node knows it before it answers");
     let there = nodes[0]
         .campaign("there", LONG_TIMEOUT * 10)
@@ -171,7 +167,7 @@ async fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
         .await
         .expect("the node runs")
         .expect("elected");
-    delete(&nodes[1], "lock/5/there/").await;
+    force_unlock(&nodes[1], "there", &there).await;
     assert!(there.wait_lost(LONG_TIMEOUT).await && there.is_lost());
     assert_eq!(refused(there.unlock().await), Refusal::LeaseEnded);
 
@@ -179,7 +175,7 @@ async fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
     let node = fixture.alone_with(|config| config.limits.max_reads = 1).await;
     let kept = node.lock("kept", LONG_TIMEOUT * 10).await.expect("it is free");
     let lost = node.lock("lost", LONG_TIMEOUT * 10).await.expect("it is free");
-    delete(&node, "lock/4/lost/").await;
+    force_unlock(&node, "lost", &lost).await;
     assert!(lost.wait_lost(LONG_TIMEOUT).await && !kept.is_lost());
     node.end().await;
 }

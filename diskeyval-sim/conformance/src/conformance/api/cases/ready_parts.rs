@@ -10,7 +10,7 @@ use diskeyval_core::host::{StoreConfig, wait};
 use diskeyval_core::{ClientConfig, Config, Error, Op, Refusal};
 
 use super::super::fixture::{
-    Cluster, Fixture, NAMES, each, end_all, free, port_of, refused, until, value,
+    Cluster, Fixture, NAMES, each, end_all, force_unlock, free, port_of, refused, until, value,
 };
 use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels, Store};
 
@@ -201,7 +201,7 @@ pub(super) async fn holders(fixture: &Fixture<'_>) {
     node.set("k", "v").await.expect("committed");
     assert!(keys.next().await.is_some() && !lock.is_lost());
 
-    node.delete(format!("lock/3/job/{:016x}", lock.lease().id().0)).await.expect("committed");
+    force_unlock(node, "job", &lock).await;
     lock.lost().await;
     for watcher in &mut watchers {
         assert_eq!(watcher.changed().await, Ok(None));
