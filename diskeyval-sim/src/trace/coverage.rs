@@ -430,6 +430,8 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     // The receiver would have to lose its leadership and become a candidate within one network
     // latency.
     ("transfer", "candidate"),
+    // The release before has every level of the log, so no leader refuses a write as too new.
+    ("too-new", "follower"),
     // This answers a write. The node that asked would have to stand for election meanwhile.
     ("too-new", "pre-candidate"),
     ("too-new", "candidate"),

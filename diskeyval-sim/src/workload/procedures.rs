@@ -54,6 +54,8 @@ struct Book {
     written: BTreeMap<u64, Vec<u64>>,
     /// The highest revision of an account that any process has read.
     accounts_changed: u64,
+    /// How many Redis clients have asked to join a crowd of subscribers.
+    subscribers: u64,
     /// The number of values that were made.
     values: u64,
     /// How often each program has completed a round since a majority is undisturbed.

@@ -27,6 +27,9 @@ const MOVE: &str = "local from, to = KEYS[1], KEYS[2] if redis.call('exists', to
 /// The number of clients of a node that run [`MOVE`] at once.
 const MOVERS: usize = 3;
 
+/// So many clients subscribe to one channel, at whichever nodes. The next ones take another.
+const CROWD: u64 = 4;
+
 /// A value of this size is changed by patches.
 const LARGE: usize = 1100;
 
@@ -52,6 +55,7 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     let reported = Rc::new(RefCell::new(Reported::default()));
     process.spawn(client(33).watch_hot_keys(reported.clone()));
     process.spawn(client(34).write_hot_keys(reported));
+    process.spawn(client(35).join_crowds());
 }
 
 /// The prefix of the keys that the clients of all nodes write at once, under the eyes of a watcher.
@@ -391,6 +395,35 @@ impl Client {
             }
         }
         self.book.borrow_mut().complete("hot key");
+        Some(())
+    }
+
+    async fn join_crowds(mut self) {
+        loop {
+            self.count_crowd().await;
+            self.handle.sleep(span(&mut self.choices, 1_000)).await;
+        }
+    }
+
+    /// Subscribes to a channel, and counts its subscribers. Those of other nodes may be gone or out
+    /// of reach, so only the own one is certain.
+    async fn count_crowd(&mut self) -> Option<()> {
+        let (subscriber, counter) = (self.port.connect(), self.port.connect());
+        let crowd = self.book.borrow().subscribers / CROWD;
+        self.book.borrow_mut().subscribers += 1;
+        accept(&subscriber.ask([&format!("SUBSCRIBE crowd/{crowd}")]).await?[0])?;
+        self.handle.sleep(span(&mut self.choices, 1_000)).await;
+        let [counted] = counter.ask([&format!("PUBSUB NUMSUB crowd/{crowd}")]).await?;
+        let joined = (self.book.borrow().subscribers - crowd * CROWD).min(CROWD);
+        // A subscriber that the node has disconnected meanwhile gets no reply.
+        subscriber.ask(["UNSUBSCRIBE"]).await?;
+        let fits = |count: u64| {
+            let channel = Reply::Text(format!("crowd/{crowd}"));
+            counted == Reply::Array(vec![channel, Reply::Number(count.cast_signed())])
+        };
+        if !counted.is_error() && !(1..=joined).any(fits) {
+            self.blame("H25", &format!("1 to {joined} subscribers are counted as {counted:?}"));
+        }
         Some(())
     }
 
