@@ -209,6 +209,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
             "kv",
             "offline",
             "record",
+            "requests",
             "store",
             "text",
             "tls",
