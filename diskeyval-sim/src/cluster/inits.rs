@@ -58,8 +58,8 @@ impl World<'_> {
     pub(crate) fn restore(&mut self, node: usize, backup: Backup) -> Result<(), Violation> {
         self.say(&[node], || format!("an operator restores a backup for {}", name(node)));
         self.isolate(node, RESTORE_WITHIN);
- // The pause of locks is a lease.
- self.conduct.upgrades.needs_new_entries();
+        // The pause of locks is a lease.
+        self.conduct.upgrades.needs_new_entries();
         let (end, is_open) =
             (self.now + RESTORE_WITHIN, |world: &World<'_>| world.nodes[node].opened);
         self.run(end, is_open)?;

@@ -31,8 +31,8 @@ impl World<'_> {
             return;
         }
         // The pause of locks is a lease.
- self.conduct.upgrades.needs_new_entries();
- if !by_directory && self.is_up(node) {
+        self.conduct.upgrades.needs_new_entries();
+        if !by_directory && self.is_up(node) {
             self.nodes[node].forces_new_cluster = true;
             self.say(&[node], || format!("{} is asked to force a new cluster", name(node)));
             self.ask(node, Request::Recover, GO_ON_WITHIN);

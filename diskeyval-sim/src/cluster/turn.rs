@@ -272,8 +272,8 @@ impl World<'_> {
                 self.count_shared_commit(&vitals);
             }
             // The empty state after `init` is like a genesis: it may still be lost with its node.
- let has_entry = vitals.commit.0 > 0 && vitals.commit != self.fleet.empty_at;
- self.fleet.is_founded |= has_entry && self.is_ours(node);
+            let has_entry = vitals.commit.0 > 0 && vitals.commit != self.fleet.empty_at;
+            self.fleet.is_founded |= has_entry && self.is_ours(node);
             self.hash_event(1, (node as u64) << 8 | vitals.role as u64, vitals.term.0);
             self.hash_event(
                 2,

@@ -18,7 +18,7 @@ use super::digest::Digest;
 use crate::config::{ClientAccess, Limits, Settings};
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
-use crate::kv::{LOCK_WAIT, Backup, BackupReader, BackupStream, JournalScope, Scan};
+use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, LOCK_WAIT, Scan};
 use crate::types::{
     Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError,
     DialId, KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind,
@@ -93,9 +93,9 @@ pub(super) enum RecordedRequest<'i> {
     LookUpRanges(Vec<Bytes>, Vec<RangeQuery>, Read),
     Survey(Bytes),
     ReplyToSurvey(u64, Bytes),
- /// A `Restore` with its revision, or else an `InitFrom`, that has another wait for locks.
- WithLockWait(Vec<Bytes>, Option<u64>, Duration),
- }
+    /// A `Restore` with its revision, or else an `InitFrom`, that has another wait for locks.
+    WithLockWait(Vec<Bytes>, Option<u64>, Duration),
+}
 
 fn chunks_of(backup: &Backup) -> Vec<Bytes> {
     BackupStream::new(backup.clone().into_snapshot()).flatten().collect()

@@ -14,8 +14,8 @@ use crate::types::{FileName, OpId};
 #[derive(Default)]
 pub(super) struct Disk {
     directory: Directory,
- /// A snapshot of the volume.
- copy: Directory,
+    /// A snapshot of the volume.
+    copy: Directory,
     waiting: VecDeque<(OpId, DiskOp)>,
     /// The records of this process run, by number.
     recorded: Vec<(u64, Record)>,

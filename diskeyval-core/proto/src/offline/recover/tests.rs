@@ -171,7 +171,7 @@ fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
             break;
         }
         node.refuse_dials();
- node.advance(Duration::from_millis(20));
+        node.advance(Duration::from_millis(20));
     }
     assert_eq!(node.halted, None);
     let is_damaged = node.is_damaged();
