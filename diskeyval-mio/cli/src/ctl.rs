@@ -42,6 +42,9 @@ pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
     if let Some(done) = call.as_ref().and_then(|call| commands::help(call, false)) {
         return done;
     }
+    if call.as_ref().is_some_and(|call| call.given.row.form == "init") {
+        init::check_input()?;
+    }
     let mut node = match &call {
         Some(call) if call.given.row.name() == "init" => Connection::open_once_started(args)?,
         _ => Connection::open(args)?,

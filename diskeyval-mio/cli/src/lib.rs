@@ -24,6 +24,7 @@ mod log;
 mod node;
 mod notices;
 mod paths;
+mod peek;
 mod progress;
 mod prompt;
 mod recover;

@@ -93,6 +93,8 @@ mod tests {
                 },
             ),
             ("backup -", CallerCommand::Backup { file: "-".into() }),
+            ("init --from my backup", CallerCommand::InitFrom { file: "my backup".into() }),
+            ("init -", CallerCommand::InitFrom { file: "-".into() }),
         ] {
             assert_eq!(parse(line), Ok(Some(command)), "{line}");
         }
@@ -107,6 +109,7 @@ mod tests {
             "setfile k",
             "export",
             "import",
+            "init --from",
             "record",
         ] {
             assert!(

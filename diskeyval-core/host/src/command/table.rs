@@ -184,10 +184,13 @@ pub(super) static TABLE: &[Row] = &[
         Action::Run(init::init))
         .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all \
             data, fencing tokens would begin anew, so start from a backup then"),
-    row("init FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
+    row("init --from FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
         Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
         .notes("this is for replicas with discovery that have lost all data, and keeps fencing \
             tokens rising; fixed members use `diskeyval restore`"),
+    row("init FILE", Moving, OperatorWrites, "short for `init --from FILE`; not for scripts", "ok REVISION",
+        Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
+        .notes("if FILE is a variable that is not set, this is a plain `init`"),
     row("recover --accept-data-loss", Moving, OperatorWrites, "forces a new cluster, if a majority is lost for good", "ok REVISION",
         Action::Command(|_| Ok(Command::Recover)))
         .notes("writes that only the lost nodes have are gone then"),

@@ -2,15 +2,36 @@
 //! connection.
 
 use std::io::{self, Read, Write};
+use std::time::Duration;
 
 use super::backoff::Backoff;
 use super::{Connection, PATIENCE, State};
 use crate::args::CtlArgs;
 use crate::commands::unreadable;
 use crate::exit::Failure;
+use crate::peek;
 
 /// The largest chunk of a backup, in bytes.
 const CHUNK: u64 = 256 << 10;
+
+/// The first bytes of a backup of any release.
+const BACKUP_MAGIC: &[u8] = b"dkv-snap";
+
+/// How long a plain `init` waits for its input. Under `ssh` or `kubectl exec -i`, that stays open
+/// and silent.
+const INPUT_WAIT: Duration = Duration::from_secs(1);
+
+/// Refuses a plain `init` that is given a backup. The empty cluster would serve at once, and stand
+/// in the way of the corrected command.
+pub(super) fn check_input() -> Result<(), Failure> {
+    if peek::stdin_begins_with(BACKUP_MAGIC, INPUT_WAIT) {
+        return Err(Failure::input(
+            "stdin has a backup, which a plain `init` would ignore, so no cluster was started: \
+             `init --from -` starts one from that backup",
+        ));
+    }
+    Ok(())
+}
 
 impl Connection<'_> {
     /// Connects to a node that may not have opened its socket yet.
@@ -30,7 +51,7 @@ impl Connection<'_> {
         format!("attached {name}{}", limit.unwrap_or_default()).into()
     }
 
-    /// Sends a backup for `init FILE`, and returns the answer.
+    /// Sends a backup for `init --from FILE`, and returns the answer.
     pub(super) fn send_backup(
         &mut self,
         backup: &mut dyn Read,

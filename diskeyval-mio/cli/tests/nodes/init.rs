@@ -2,7 +2,10 @@
 
 use std::assert_matches;
 use std::fs;
-use std::process::{Output, Stdio};
+use std::io::{self, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use diskeyval_mio::{Client, ClientConfig, Config, ConfigError, StartError};
@@ -189,13 +192,13 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
         )
         .expect("committed");
     assert_eq!(cluster.ctl(0, &["backup", &backup]).0, 0);
-    cluster.refuses(0, &["init", &backup], "there is a cluster already");
+    cluster.refuses(0, &["init", "--from", &backup], "there is a cluster already");
     let first = token(&client);
 
     let mut nodes = cluster.lose_all(nodes);
     let damaged = cluster.dir.file("damaged.dkv");
     fs::write(&damaged, b"shutdown\n".repeat(100_000)).expect("a file");
-    assert_eq!(cluster.ctl(2, &["init", &damaged]).0, 2);
+    assert_eq!(cluster.ctl(2, &["init", "--from", &damaged]).0, 2);
     let (code, answer) =
         cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
     assert!(code == 0 && answer.starts_with("ok "), "{answer}");
@@ -283,7 +286,81 @@ fn init_is_refused_with_the_cause_and_the_remedy() {
             .starts_with("ok ")
     );
     let _member = fixed.start(0);
-    fixed.refuses(0, &["init", &backup], "`diskeyval restore`");
+    fixed.refuses(0, &["init", "--from", &backup], "`diskeyval restore`");
+}
+
+/// Starts a sole voter that waits for `init`, with the directory `data` in `dir`.
+fn waiting_voter(dir: &Scratch) -> Node {
+    let [port] = ports();
+    replica_of(with_defaults(), dir, &[port], port, &["--voters", "1", "--data", &dir.file("data")])
+}
+
+/// Returns a shell in `dir`, in which `$DKV` is the command for that voter.
+fn shell(dir: &Scratch) -> Command {
+    let mut shell = Command::new("sh");
+    shell.current_dir(dir.path()).env("DKV", env!("CARGO_BIN_EXE_diskeyval"));
+    shell.env("DISKEYVAL_DATA", "data").stdin(Stdio::null());
+    shell
+}
+
+#[test]
+fn init_never_ignores_a_backup() {
+    let dir = scratch();
+    let mut source = Node::of(with_defaults().args(["node", "--alone"]));
+    source.set("k", "v");
+    assert!(source.ask(format!("backup {}", dir.file("b.dkv"))).starts_with("ok "));
+    let mut node = waiting_voter(&dir);
+
+    let (mut socket, of_init) = UnixStream::pair().expect("two sockets");
+    socket.write_all(&fs::read(dir.file("b.dkv")).expect("a backup")).expect("it is small");
+    let (pipe, mut writer) = io::pipe().expect("a pipe");
+    writer.write_all(&fs::read(dir.file("b.dkv")).expect("a backup")).expect("it is small");
+    drop(writer);
+    let run = |script: &str, stdin: Stdio| {
+        shell(&dir).args(["-c", script]).stdin(stdin).output().expect("it runs")
+    };
+    let is_refused = |script: &str, stdin: Stdio, said: &str| {
+        let done = run(script, stdin);
+        assert!(done.status.code() == Some(2) && text(&done.stderr).contains(said), "{done:?}");
+    };
+    is_refused(r#""$DKV" ctl init < b.dkv"#, Stdio::null(), "`init --from -`");
+    is_refused(r#""$DKV" ctl init"#, OwnedFd::from(of_init).into(), "`init --from -`");
+    if cfg!(target_os = "linux") {
+        let same = pipe.try_clone().expect("a descriptor");
+        is_refused(r#""$DKV" ctl init"#, same.into(), "`init --from -`");
+    }
+    is_refused(r#""$DKV" ctl init --from $UNSET"#, Stdio::null(), "`init --from FILE`");
+    is_refused(r#""$DKV" ctl init --from "$UNSET""#, Stdio::null(), "is a variable not set?");
+    assert!(!run(r#""$DKV" ctl init --from absent.dkv"#, Stdio::null()).status.success());
+
+    // No cluster has started, and the pipe still has the whole backup.
+    let done = run(r#""$DKV" ctl init --from -"#, pipe.into());
+    assert!(done.status.success(), "{done:?}");
+    assert_eq!(node.ask("get k"), "value v");
+}
+
+#[test]
+fn a_plain_init_leaves_any_other_input_to_its_caller() {
+    let dir = scratch();
+    let _node = waiting_voter(&dir);
+    // As under `kubectl exec -i`, the input stays open and silent.
+    let (silent, _writer) = io::pipe().expect("a pipe");
+    let done = shell(&dir).args(["-c", r#""$DKV" ctl init"#]).stdin(silent).output();
+    assert_eq!(answer(&done.expect("it runs")), (0, "ok".into()));
+
+    // As under `ssh HOST bash -s`, the input is the rest of a script.
+    for rest in ["echo the rest", "dkv-"] {
+        fs::write(dir.file("rest"), rest).expect("a file");
+        let (mut socket, of_init) = UnixStream::pair().expect("two sockets");
+        let (pipe, mut writer) = io::pipe().expect("a pipe");
+        socket.write_all(rest.as_bytes()).and(writer.write_all(rest.as_bytes())).expect("room");
+        drop((socket, writer));
+        let file = fs::File::open(dir.file("rest")).expect("a file");
+        for stdin in [Stdio::from(file), pipe.into(), OwnedFd::from(of_init).into()] {
+            let done = shell(&dir).args(["-c", r#""$DKV" ctl init && cat"#]).stdin(stdin).output();
+            assert_eq!(answer(&done.expect("it runs")), (0, format!("exists\n{rest}")));
+        }
+    }
 }
 
 #[test]

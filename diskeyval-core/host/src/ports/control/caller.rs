@@ -22,7 +22,7 @@
 //!   export has left out.
 //! - `attached init [MILLISECONDS]` is `init` with a time limit. After
 //!   `attached init-from [MILLISECONDS]`, the node answers `ok`, and the caller sends a backup in
-//!   such chunks, the last of which is empty. The answer to `init FILE` follows.
+//!   such chunks, the last of which is empty. The answer to `init --from FILE` follows.
 //!
 //! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the
 //! place of the next chunk. In the answer to `state`, it follows the last value, and the connection
