@@ -22,7 +22,8 @@ impl Runtime for NoTimers {
 
 fn start_with(redis: Option<Redis>) -> Result<(), StartError> {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let mut config = Config::new("n1").expect("an id").listen("127.0.0.1", 0).secret(SECRET);
+    let mut config =
+        Config::new("n1").expect("an id").listen("127.0.0.1", 0).secret(SECRET).temporary();
     config.redis = redis;
     start(&listener, &mut config, NoTimers, || {}).map(drop)
 }

@@ -61,7 +61,7 @@ fn make() -> Result<Vec<(Node, Driver)>, Box<dyn std::error::Error>> {
     let ports = ports.collect::<io::Result<Vec<_>>>()?;
     let mut made = Vec::new();
     for (name, listener) in NAMES.into_iter().zip(listeners) {
-        let mut config = Config::new(name)?;
+        let mut config = Config::new(name)?.temporary(); // in memory only
         config.proposal_timeout = Duration::from_secs(30);
         for (other, port) in NAMES.into_iter().zip(&ports).filter(|(other, _)| *other != name) {
             config = config.peer(other, "127.0.0.1", *port)?;

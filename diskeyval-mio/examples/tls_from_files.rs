@@ -22,7 +22,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // The files are checked regularly: renewed certificates are used without a restart.
     let mut config =
         Config::new(id)?.listen("127.0.0.1", port.parse()?).tls_files(&cert, &key, &ca);
-    // Without this, the data is lost when the processes end.
     config = config.persist(&format!("data/{id}")).control(&format!("data/{id}/control.sock"));
     for peer in peers {
         let (name, port) = peer.split_once('=').ok_or("a peer is written PEER=PORT")?;

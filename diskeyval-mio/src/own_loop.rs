@@ -22,7 +22,7 @@ use crate::threads::run_node;
 /// use mio::{Events, Interest, Poll, Token};
 ///
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let config = diskeyval_mio::Config::new("node-1")?;
+/// # let config = diskeyval_mio::Config::new("node-1")?.alone();
 /// # #[cfg(unix)]
 /// # {
 /// let (node, mut driver) = diskeyval_mio::Node::with_driver(config)?;

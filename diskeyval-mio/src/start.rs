@@ -53,7 +53,7 @@ impl Node {
     ///
     /// ```no_run
     /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let config = diskeyval_mio::Config::new("node-1")?;
+    /// # let config = diskeyval_mio::Config::new("node-1")?.alone();
     /// let (node, driver) = diskeyval_mio::Node::with_driver(config)?;
     /// std::thread::spawn(move || driver.run());
     /// let starting = node.clone(); // another thread can call `starting.stop()`

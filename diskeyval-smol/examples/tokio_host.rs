@@ -31,7 +31,7 @@ async fn host() -> Result<(), Failure> {
 
     let (mut nodes, mut drivers) = (Vec::new(), Vec::new());
     for (name, port, listener) in bound {
-        let mut config = Config::new(name)?.listen("127.0.0.1", port);
+        let mut config = Config::new(name)?.listen("127.0.0.1", port).temporary();
         for (peer, port) in ports.iter().filter(|(peer, _)| *peer != name) {
             config = config.peer(peer, "127.0.0.1", *port)?;
         }

@@ -85,9 +85,9 @@ pub struct Config {
     #[doc(alias = "init")]
     #[serde(default)]
     pub bootstrap: bool,
-    /// The data need not outlive this node. The command and `from_env` refuse to start a node of a
-    /// cluster without a directory, unless this or [`Discovery::temporary`] is set. With discovery,
-    /// the two mean the same. Default: false.
+    /// The data need not outlive this node. A node without a directory starts only with this,
+    /// [`Discovery::temporary`] or `alone`. With discovery, the first two mean the same. Default:
+    /// false.
     #[serde(default)]
     pub temporary: bool,
     /// The other initial members. Start every member with the same set of ids. The list may also
@@ -153,8 +153,8 @@ pub struct Config {
     /// can still be elected. Default: 0.
     #[serde(default)]
     pub leader_priority: u8,
-    /// Storage on disk. Without it, everything is in memory and lost when the process ends. Set it
-    /// on all members or on none. Default: none.
+    /// Storage on disk. Without it, everything is in memory and lost when the process ends, which
+    /// needs `temporary` or `alone`. Set it on all members or on none. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistence: Option<Persistence>,
     /// Path of a Unix socket for commands to the running node (`diskeyval ctl --control PATH`).
@@ -188,10 +188,9 @@ pub struct Config {
     /// The variables that were read. The node warns of those that the program has overridden since.
     #[serde(skip)]
     pub(crate) variables: options::variables::Variables,
-    /// The options come from an operator, who can forget the directory. Code that builds a
-    /// configuration without one means that.
+    /// The directory that [`Config::persist_by_default`] has set, since nobody named another.
     #[serde(skip)]
-    pub(crate) is_from_operator: bool,
+    pub(crate) default_directory: Option<String>,
 }
 
 /// Storage of a node: the directory of its log and snapshots.
@@ -200,8 +199,8 @@ pub struct Config {
 #[serde(expecting = "an object such as {\"dir\": \"data\"}")]
 #[non_exhaustive]
 pub struct Persistence {
-    /// Directory of this node alone, created if missing. A relative path starts at the working
-    /// directory.
+    /// Directory of this node alone. A relative path starts at the working directory. A missing
+    /// part is created if it has only letters, digits, spaces and `._-+@:,=`.
     pub dir: String,
     /// Growth of the log, in bytes, after which the node writes a snapshot; or the size of the last
     /// snapshot, if that is larger. 64 KiB to 1 TiB. Default: 64 MiB.
@@ -340,7 +339,7 @@ impl Config {
             limits: Limits::default(),
             warnings: Vec::new(),
             variables: Default::default(),
-            is_from_operator: false,
+            default_directory: None,
         })
     }
 
@@ -350,12 +349,16 @@ impl Config {
     /// [`persist_by_default`](Config::persist_by_default).
     #[must_use]
     pub fn persist(mut self, dir: &str) -> Config {
-        self.persistence = Some(Persistence::in_dir(dir));
+        (self.persistence, self.default_directory) = (Some(Persistence::in_dir(dir)), None);
         self
     }
 
     /// Stores the data of the node in this directory, unless the configuration has one already, as
     /// from `DISKEYVAL_DATA`.
+    ///
+    /// A node with peers or discovery does not create this directory, unless it is
+    /// [`temporary`](Config::temporary()). It refuses to start: the variable was probably
+    /// forgotten, and the data would lie beside the volume.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -370,7 +373,11 @@ impl Config {
     /// ```
     #[must_use]
     pub fn persist_by_default(self, dir: &str) -> Config {
-        if self.persistence.is_some() { self } else { self.persist(dir) }
+        if self.persistence.is_some() {
+            self
+        } else {
+            Config { default_directory: Some(dir.to_string()), ..self.persist(dir) }
+        }
     }
 
     /// Accepts commands on a Unix socket at this path ([`control`](Config::control)).
@@ -451,15 +458,23 @@ impl Config {
         if self.alone { without_cluster(self)?.settings() } else { self.settings() }
     }
 
-    /// Refuses a node of a cluster that would keep its data in memory only because an operator has
-    /// given it no directory.
+    /// Refuses a node that would keep its data in memory only, unless that is meant. Only the start
+    /// of a real node checks this: an engine in a simulation has nothing to lose.
     pub(crate) fn check_directory(&self) -> Result<(), ConfigError> {
-        let is_memory_meant = !self.is_from_operator || self.alone || self.is_temporary();
-        if self.persistence.is_some() || is_memory_meant {
+        if self.persistence.is_some() || self.alone || self.is_temporary() {
             Ok(())
         } else {
             Err(ConfigError::NoDirectory)
         }
+    }
+
+    /// Returns `true` if a node of a cluster is to keep lasting data in the directory of
+    /// [`Config::persist_by_default`]. Only its existence shows that it is meant.
+    pub(crate) fn needs_existing_directory(&self) -> bool {
+        let is_default = (self.persistence.as_ref().zip(self.default_directory.as_ref()))
+            .is_some_and(|(kept, default)| kept.dir == *default);
+        let has_cluster = !self.alone && (self.discovery.is_some() || !self.peers.is_empty());
+        is_default && has_cluster && !self.is_temporary()
     }
 
     fn is_temporary(&self) -> bool {

@@ -130,7 +130,7 @@ extend!(ConfigExt for Config {
     fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
     fn likely_mistakes(&self) -> Vec<alloc::string::String> { self.likely_mistakes() }
     fn variables(&self) -> &options::variables::Variables { &self.variables }
-    fn set_from_operator(&mut self) { self.is_from_operator = true }
+    fn needs_existing_directory(&self) -> bool { self.needs_existing_directory() }
     fn check_directory(&self) -> Result<(), ConfigError> { self.check_directory() }
 });
 

@@ -176,7 +176,6 @@ pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config,
         note_replaced_directory("DISKEYVAL_DATA", &dir, &mut config)?;
     }
     variables.check_redis_port(&config).map_err(Failure::input)?;
-    config.set_from_operator();
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
     if config.alone {

@@ -102,6 +102,10 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
             .and_then(|()| allocator::return_free_pages())
             .map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
     }
+    // The other subcommands only warn: a probe shares its environment with a running node.
+    if let Operation::Node(_) = command {
+        config::environment()?.check_names().map_err(Failure::input)?;
+    }
     if let Operation::Node(_)
     | Operation::Ctl(_)
     | Operation::Client(_)

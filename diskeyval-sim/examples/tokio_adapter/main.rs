@@ -23,8 +23,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let replicas = "127.0.0.1:8071,127.0.0.1:8072,127.0.0.1:8073";
     let mut nodes = Vec::new();
     for port in 8071..=8073 {
-        let config =
-            Config::discover(replicas)?.listen("127.0.0.1", port).secret(SECRET).bootstrap();
+        let config = Config::discover(replicas)?
+            .listen("127.0.0.1", port)
+            .secret(SECRET)
+            .bootstrap()
+            .temporary();
         nodes.push(Node::start(config.allow(ClientAccess::to_write("web")?)).await?);
     }
     nodes[1].wait_serving(Duration::from_secs(60)).await?;

@@ -22,7 +22,14 @@ ROOT = Path(__file__).resolve().parents[3]
 
 # The steps that concern the code of these programs: words of the changelog, a file, its old code,
 # and the new code.
-STEPS: list[tuple[str, str, str, str]] = []
+STEPS: list[tuple[str, str, str, str]] = [
+    ("Every node needs a directory", file, code, f"{code}.temporary()")
+    for file, code in (
+        ("diskeyval-mio/examples/own_mio_loop.rs", "Config::new(name)?"),
+        ("diskeyval-sim/examples/tokio_adapter/main.rs", ".secret(SECRET).bootstrap()"),
+        ("diskeyval-smol/examples/tokio_host.rs", "Config::new(name)?"),
+    )
+]
 
 SOURCES = [
     "README.md",

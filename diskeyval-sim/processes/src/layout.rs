@@ -20,7 +20,7 @@ pub struct Layout {
     pub addresses: Vec<SocketAddr>,
     /// The proxies between the nodes. Empty if there are none.
     pub proxies: Proxies,
-    /// The configuration of each node.
+    /// The configuration of each node. It is memory-only until it is given a directory.
     pub configs: Vec<Config>,
 }
 
@@ -36,7 +36,7 @@ impl Layout {
         let mut configs = Vec::new();
         for (own, (node, tls)) in nodes.iter().zip(tls).enumerate() {
             let mut config = Config::new(node.as_str()).expect("the name of a node");
-            config = config.listen("127.0.0.1", addresses[own].port()).bootstrap();
+            config = config.listen("127.0.0.1", addresses[own].port()).bootstrap().temporary();
             config.tls = Some(tls);
             if is_proxied {
                 config.advertise = Address::new(NOWHERE.0, NOWHERE.1).ok();

@@ -92,6 +92,7 @@ mod process {
         let service = Service::start(&[
             ("DISKEYVAL_DISCOVER", &addresses.join(",")),
             ("DISKEYVAL_LISTEN", &addresses[0]),
+            ("DISKEYVAL_DATA", "data"),
             ("DISKEYVAL_SECRET", &diskeyval_host::new_secret().expect("random numbers")),
         ]);
         service.answers("GET /live", "");

@@ -17,8 +17,8 @@ use crate::error::StartError;
 const CLIENT: &str = "dev";
 
 /// Returns listeners and configurations for `n` nodes that know each other, named `node-1`,
-/// `node-2` and so on. `adjust` changes each configuration. The authority that has signed the
-/// certificates is discarded.
+/// `node-2` and so on. `adjust` changes each configuration, and a node that it gives no directory
+/// is `temporary`. The authority that has signed the certificates is discarded.
 ///
 /// # Errors
 /// Why the cluster cannot be prepared.
@@ -69,11 +69,10 @@ impl DevCluster {
                 config = config.peer(&name(other), "127.0.0.1", *port)?;
             }
             let issued = authority.issue_node(&config.node_id)?;
-            Ok::<_, ClusterError>(adjust(config.tls(
-                &issued.cert_pem,
-                &issued.key_pem,
-                authority.cert_pem(),
-            )))
+            let mut config =
+                adjust(config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem()));
+            config.temporary |= config.persistence.is_none();
+            Ok::<_, ClusterError>(config)
         };
         let nodes =
             listeners.into_iter().enumerate().map(|(own, listener)| Ok((listener, config(own)?)));

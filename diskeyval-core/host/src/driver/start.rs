@@ -276,7 +276,7 @@ mod tests {
         assert!(
             prepare(
                 &listener,
-                &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port())
+                &mut Config::new("n1").expect("a name").listen("127.0.0.1", at.port()).temporary()
             )
             .is_err()
         );

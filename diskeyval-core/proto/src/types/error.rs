@@ -517,8 +517,7 @@ pub enum ConfigError {
     },
     /// `join` is set, but `peers` is empty.
     NobodyToJoin,
-    /// The command or `from_env` would start a node of a cluster without a directory, and
-    /// `temporary` is not set.
+    /// A node has no directory, and neither `temporary` nor `alone` is set.
     NoDirectory,
     /// A client has no node to connect to.
     NoNodes,
@@ -698,8 +697,9 @@ impl fmt::Display for ConfigError {
             ),
             ConfigError::NoDirectory => f.write_str(
                 "this node has no directory, so its data would be lost when it stops: give --data \
-                 DIR or DISKEYVAL_DATA. To keep the data in memory only, give --temporary or \
-                 DISKEYVAL_TEMPORARY=true",
+                 DIR, DISKEYVAL_DATA or `persistence.dir`, or call `persist`. To keep the data in \
+                 memory only, give --temporary, DISKEYVAL_TEMPORARY=true or the option \
+                 `temporary`",
             ),
             ConfigError::NoNodes => {
                 f.write_str("a client needs the address of a node to connect to")

@@ -83,7 +83,7 @@ fn a_socket_that_stays_full_is_a_refusal_and_a_node_that_ends_an_unknown_outcome
 fn a_wait_ends_with_its_caller() {
     let secret = text(&run(&["secret"]).stdout);
     let config = Config::new("n1").expect("a name").listen("127.0.0.1", 0).secret(secret.trim());
-    let node = diskeyval_mio::Node::start(config).expect("it starts");
+    let node = diskeyval_mio::Node::start(config.temporary()).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     // Nobody listens there, so the change would take a minute to fail.
     let line = Line::Whole(

@@ -16,8 +16,19 @@ pub(crate) fn secret() -> String {
     text(&run(&["secret"]).stdout)
 }
 
-/// Returns the same configuration for each port, apart from where it listens.
+/// Returns the configurations of memory-only replicas.
 pub(crate) fn replicas<const N: usize>(secret: &str) -> [Config; N] {
+    without_storage(secret).map(Config::temporary)
+}
+
+/// Returns the configurations of replicas with directories below `dir`.
+fn lasting_replicas<const N: usize>(secret: &str, dir: &Scratch) -> [Config; N] {
+    without_storage(secret)
+        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())))
+}
+
+/// Returns the same configuration for each port, apart from where it listens.
+fn without_storage<const N: usize>(secret: &str) -> [Config; N] {
     let ports: [u16; N] = ports();
     let names = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     ports.map(|port| {
@@ -56,8 +67,7 @@ fn has_obstacle(node: &Node, part: &str) -> bool {
 #[test]
 fn replicas_of_both_adapters_found_a_cluster_hand_over_and_keep_their_ids() {
     let (dir, secret) = (Scratch::new(), secret());
-    let configs = replicas::<4>(&secret)
-        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    let configs = lasting_replicas::<4>(&secret, &dir);
     let other = smol::block_on(diskeyval_smol::Node::start(configs[3].clone())).expect("it starts");
     let nodes = [&configs[0], &configs[1], &configs[2]].map(start);
     nodes.iter().for_each(|node| node.wait_ready(PATIENCE).expect("it is admitted"));
@@ -136,8 +146,7 @@ fn a_replica_beyond_the_members_serves_all_calls_and_inherits_a_place() {
 #[test]
 fn a_replica_with_a_directory_never_forgets_a_cluster() {
     let (dir, secret) = (Scratch::new(), secret());
-    let [mut first, mut second] = replicas::<2>(&secret)
-        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    let [mut first, mut second] = lasting_replicas::<2>(&secret, &dir);
     // The name lists only the first one, so the second meets the cluster some time before it is
     // admitted.
     for config in [&mut first, &mut second] {
@@ -188,7 +197,8 @@ fn a_secret_is_rotated_in_three_rounds_and_a_node_leaves() {
             &Config::new(id)
                 .and_then(|config| config.members(members.clone()))
                 .expect("valid")
-                .secret_file(&dir.file(id)),
+                .secret_file(&dir.file(id))
+                .temporary(),
         )
     });
     for lines in [format!("{old}{new}"), format!("\u{feff}{}\r\n{old}", new.trim()), new.clone()] {
@@ -231,7 +241,7 @@ fn certificates_of_a_secret_serve_nodes_with_files_and_restricted_clients() {
             .tls_files(&dir.file("n1.pem"), &dir.file("n1-key.pem"), &dir.file("ca.pem"))
             .allow("app=app/".parse().expect("valid")),
     ]
-    .map(|config| start(&config));
+    .map(|config| start(&config.temporary()));
     let config = ClientConfig::new("app")
         .and_then(|config| config.node("127.0.0.1", ports[0]))
         .expect("valid");
@@ -248,8 +258,7 @@ fn certificates_of_a_secret_serve_nodes_with_files_and_restricted_clients() {
 #[test]
 fn a_cluster_with_fixed_members_changes_over_to_discovery() {
     let (dir, secret) = (Scratch::new(), secret());
-    let discovering = replicas::<4>(&secret)
-        .map(|config| config.clone().persist(&dir.file(&config.port.to_string())));
+    let discovering = lasting_replicas::<4>(&secret, &dir);
     let members =
         [0, 1, 2].map(|nth| (format!("n{nth}"), format!("127.0.0.1:{}", discovering[nth].port)));
     let mut nodes = [0, 1, 2].map(|nth| {
@@ -272,9 +281,10 @@ fn a_cluster_with_fixed_members_changes_over_to_discovery() {
 #[test]
 fn a_secret_in_place_of_its_file_is_not_printed() {
     let secret = secret();
-    let error = Node::start(Config::new("n1").expect("a name").secret_file(secret.trim()))
-        .map(drop)
-        .expect_err("no file");
+    let error =
+        Node::start(Config::new("n1").expect("a name").secret_file(secret.trim()).temporary())
+            .map(drop)
+            .expect_err("no file");
     assert!(
         matches!(error, StartError::Config(_))
             && !format!("{error} {error:?}").contains(&secret[..8]),
@@ -288,7 +298,7 @@ fn a_secret_in_place_of_its_file_is_not_printed() {
 #[test]
 fn an_embedded_replica_opens_its_control_socket_where_that_is_possible() {
     let dir = Scratch::new();
-    let [a, b, c] = replicas::<3>(&secret());
+    let [a, b, c] = without_storage::<3>(&secret());
     let _blocking = start(&a.persist(&dir.file("a")));
     let _asynchronous =
         smol::block_on(diskeyval_smol::Node::start(b.persist(&dir.file("b")))).expect("it starts");

@@ -386,13 +386,19 @@ fn a_node_of_a_cluster_needs_a_directory_or_temporary() {
         Config::from_variables(variables).expect("valid")
     };
     let unset = from(("DISKEYVAL_DATA", ""));
-    let refused = diskeyval_mio::Node::start(unset.clone());
-    assert_matches!(refused, Err(StartError::Config(ConfigError::NoDirectory)));
     let in_code = Config::new("n1").expect("a name").secret_file(&secret);
+    let of_file = |json| serde_json::from_str::<Config>(json).expect("valid").secret_file(&secret);
+    for config in [unset.clone(), in_code.clone(), of_file(r#"{"nodeId": "n1"}"#)] {
+        let refused = diskeyval_mio::Node::start(config);
+        assert_matches!(refused, Err(StartError::Config(ConfigError::NoDirectory)));
+    }
     for config in [
         from(("DISKEYVAL_TEMPORARY", "true")),
         unset.persist_by_default(&dir.file("data")),
-        in_code,
+        in_code.clone().temporary(),
+        in_code.clone().persist(&dir.file("in-code")),
+        in_code.alone(),
+        of_file(r#"{"nodeId": "n1", "temporary": true}"#),
     ] {
         let node = diskeyval_mio::Node::start(config).expect("it starts");
         node.init().expect("it has a cluster");

@@ -51,13 +51,8 @@ fn every_help_fits_100_columns_and_needs_no_node() {
 }
 
 #[test]
-fn a_node_names_a_mistyped_variable_and_says_that_it_keeps_no_data() {
-    let node = Node::of(diskeyval().args(["node", "--alone"]).env("DISKEYVAL_DATADIR", "data"));
-    assert!(
-        node.error_with("DISKEYVAL_DATADIR")
-            .replace("DISKEYVAL_DATADIR", "")
-            .contains("DISKEYVAL_DATA")
-    );
+fn a_node_says_that_it_keeps_no_data() {
+    let node = Node::of(diskeyval().args(["node", "--alone"]));
     node.error_with("memory only");
 }
 

@@ -66,7 +66,11 @@ fn clients_of_both_adapters_find_the_one_address_of_fifty_that_serves() {
         let _frozen: Vec<_> = (1..=10)
             .map(|host| TcpListener::bind(format!("127.0.7.{host}:{port}")).expect("a free port"))
             .collect();
-        let config = Config::new("n1").expect("a name").listen("127.0.7.50", port).secret(&secret);
+        let config = Config::new("n1")
+            .expect("a name")
+            .listen("127.0.7.50", port)
+            .secret(&secret)
+            .temporary();
         let _node = Node::start(config.allow("app".parse().expect("a name"))).expect("it starts");
         let config = ClientConfig::new("app")
             .and_then(|config| config.node("replicas.test", port))
@@ -91,8 +95,12 @@ fn replicas_on(host: &str) -> [Node; 3] {
     let (ports, secret) = (ports::<3>(), secret());
     let names = ports.map(|port| format!("both.test:{port}")).join(",");
     ports.map(|port| {
-        let mut config =
-            Config::discover(&names).expect("names").listen(host, port).secret(&secret).bootstrap();
+        let mut config = Config::discover(&names)
+            .expect("names")
+            .listen(host, port)
+            .secret(&secret)
+            .bootstrap()
+            .temporary();
         config.founding_grace = Duration::from_millis(100);
         Node::start(config).expect("it starts")
     })

@@ -13,7 +13,7 @@ use diskeyval_mio::{Command, Config, Doubt, Driver, Error, Node, Read, Refusal};
 
 /// One that bootstraps a cluster by itself, or waits for a peer that never comes.
 fn node(authority: &Authority, peer: Option<&str>) -> (Node, Driver) {
-    let mut config = Config::new("n1").expect("a good name").listen("127.0.0.1", 0);
+    let mut config = Config::new("n1").expect("a good name").listen("127.0.0.1", 0).temporary();
     config.max_clock_drift = Some(100);
     config.proposal_timeout = Duration::from_secs(300);
     if let Some(peer) = peer {

@@ -108,12 +108,12 @@ fn end(program: &mut common::Node, signal: Signal) {
 #[test]
 fn alone_it_keeps_its_counter_and_shows_warnings() {
     let mut variables = variables_before("cargo run");
-    variables.insert("DISKEYVAL_DATADIR".into(), "mistyped".into());
+    variables.insert("DISKEYVAL_CONFIG".into(), "node.json".into());
     let (working_dir, mut last) = (Scratch::new(), 0);
     let data = working_dir.file("data");
     for round in 1..=3 {
         let mut program = start(&variables, &working_dir);
-        program.error_with("did you mean DISKEYVAL_DATA?");
+        program.error_with("DISKEYVAL_CONFIG has no effect");
         assert!(!has_lock(&data, last), "the lock waits for its time to live");
         let (_, token) = next_write([&program].into_iter());
         assert!(token > last && has_lock(&data, token) && sent(&data) >= round);

@@ -8,14 +8,15 @@ use std::process::Command;
 
 use diskeyval_mio::{ClientAccess, Config, ConfigError, StartError};
 
-use crate::common::{Mounted, Node, Scratch, diskeyval, until};
+use crate::common::{Mounted, Node, Scratch, diskeyval, ports, text, until};
+use crate::discovery::secret;
 
 /// Returns `diskeyval node` in a directory. Words that begin with `DISKEYVAL_`, in any case, are
-/// variables.
+/// variables. Tabs separate the words of a line that has any, and otherwise spaces.
 fn command(dir: &Scratch, line: &str) -> Command {
     let mut command = diskeyval();
     command.arg("node").current_dir(dir.path());
-    for word in line.split(' ') {
+    for word in line.split(if line.contains('\t') { '\t' } else { ' ' }) {
         match word.split_once('=').filter(|(name, _)| name.to_uppercase().starts_with("DISKEYVAL_"))
         {
             Some((name, value)) => command.env(name, value),
@@ -144,86 +145,110 @@ fn a_new_node_does_not_leave_out_a_volume_above_its_directory() {
 }
 
 #[test]
-fn a_new_directory_has_no_quotation_marks_and_no_tilde() {
+fn a_directory_is_created_only_with_a_plain_name() {
     let dir = Scratch::new();
-    for quoted in ["\"data\"", "'data'"] {
-        let line = format!("--alone DISKEYVAL_DATA={quoted}");
-        is_refused(&dir, &line, &["DISKEYVAL_DATA", "remove the quotation marks"]);
-        // An earlier release may have put the data there.
-        fs::create_dir(dir.file(quoted)).expect("a directory");
+    fs::create_dir(dir.file("volume")).expect("a directory");
+    for (path, odd) in [
+        ("${VOLUME}/n1", '$'),
+        ("$VOLUME/n1", '$'),
+        ("$(VOLUME)/n1", '$'),
+        ("%S/n1", '%'),
+        ("volume # the volume", '#'),
+        ("volume/n1\u{a0}a", '\u{a0}'),
+        ("\"data\"", '"'),
+        ("'data'", '\''),
+    ] {
+        let said = ["DISKEYVAL_DATA", &format!("{odd:?}"), "create the directory first"];
+        let line = format!("--alone\tDISKEYVAL_DATA={path}");
+        is_refused(&dir, &line, &said);
+        // It may be meant, or an earlier release may have put the data there.
+        fs::create_dir_all(dir.file(path)).expect("a directory");
         starts(&dir, &line);
     }
-    starts(&dir, "--alone --data it's~");
+    starts(&dir, "--alone --data $VOLUME/new/n2");
+    starts(&dir, "--alone\t--data\tmy data/größe_1.0-a+b@c:d,e=f");
+
     // The command expands the tilde, and a program does not.
-    for (path, remedy) in
-        [("~/data", "give the whole path"), ("\"data\"", "remove the quotation marks")]
-    {
-        let error = error_of_programs(alone_with("DISKEYVAL_DATA", path));
-        assert_matches!(
-            &error,
-            ConfigError::BadDirectory { why } if why.contains(remedy),
-            "{error}"
-        );
+    let file = format!(r#"{{"dir": "{}"}}"#, dir.file("${DATA_DIR}"));
+    let mut of_file = Config::new("n1").expect("an id").alone();
+    of_file.persistence = Some(serde_json::from_str(&file).expect("valid"));
+    for (config, odd) in [(alone_with("DISKEYVAL_DATA", "~/data"), "'~'"), (of_file, "'$'")] {
+        let error = error_of_programs(config);
+        assert_matches!(&error, ConfigError::BadDirectory { why } if why.contains(odd), "{error}");
     }
 }
 
 #[test]
-fn a_variable_that_asks_in_vain_for_tls_leaves_no_plain_redis_port() {
-    let dir = Scratch::with_certs(&["redis"]);
-    let plain = "--alone --data data --redis 127.0.0.1:0";
-    for name in ["TSL", "SSL", "TLS_ENABLED", "CERT_FILE", "KEY_FILE", "CLIENTCA", "CA", "tls"] {
-        let name = format!("DISKEYVAL_REDIS_{name}");
-        let error =
-            is_refused(&dir, &format!("{plain} {name}=hidden"), &[&name, "DISKEYVAL_REDIS_TLS,"]);
-        assert!(!error.contains("hidden"), "{error}");
+fn a_node_of_a_cluster_does_not_create_its_default_directory() {
+    let (dir, secret) = (Scratch::new(), secret());
+    let address = format!("127.0.0.1:{}", ports::<1>()[0]);
+    let has_data_in = |config: Config, name: &str| {
+        diskeyval_mio::Node::start(config).expect("it starts").end();
+        assert!(dir.0.join(name).join("lock").exists(), "{name}");
+        fs::remove_dir_all(dir.file(name)).expect("it is there");
+    };
+    for cluster in [("DISKEYVAL_DISCOVER", &address[..]), ("DISKEYVAL_PEER", "n2=127.0.0.1:1")] {
+        let with = |more: (&str, &str)| {
+            let own = [("DISKEYVAL_ID", "n1"), ("DISKEYVAL_LISTEN", &address)];
+            let all = own.into_iter().chain([cluster, ("DISKEYVAL_SECRET", &secret), more]);
+            Config::from_variables(all).expect("valid").persist_by_default(&dir.file("data"))
+        };
+        let unset = with(("DISKEYVAL_DATA", ""));
+        let error = error_of_programs(unset.clone()).to_string();
+        assert!(error.contains("set DISKEYVAL_DATA") && !dir.0.join("data").exists(), "{error}");
+
+        has_data_in(with(("DISKEYVAL_DATA", &dir.file("volume"))), "volume");
+        has_data_in(with(("DISKEYVAL_TEMPORARY", "true")), "data");
+        has_data_in(unset.clone().persist(&dir.file("data")), "data");
+        // A new volume is mounted there.
+        fs::create_dir(dir.file("data")).expect("a directory");
+        has_data_in(unset, "data");
     }
-    for (name, remedy) in
-        [("DISKEYVAL_REDIS_SSL", "correct it"), ("DISKEYVAL_REDIS_TLS", "give that port TLS")]
-    {
-        let mut config = alone_with(name, "true");
+}
+
+#[test]
+fn a_node_refuses_an_unknown_variable_and_its_callers_do_not() {
+    let dir = Scratch::new();
+    let node = "--alone --data data --redis 127.0.0.1:0";
+    for (name, meant) in [
+        ("DISKEYVAL_DATA_DIR", "DISKEYVAL_DATA?"),
+        ("DISKEYVAL_REDIS_TSL", "DISKEYVAL_REDIS_TLS?"),
+        ("DISKEYVAL_REDIS_tls", "DISKEYVAL_REDIS_TLS?"),
+        ("DISKEYVAL_REDIS_PASSWORD", "DISKEYVAL_REDIS_PASSWORD_FILE?"),
+        ("DISKEYVAL_REDIS_CLIENTCA", "DISKEYVAL_REDIS_CLIENT_CA?"),
+    ] {
+        let error = is_refused(&dir, &format!("{node} {name}=hidden"), &[name, meant]);
+        assert!(!error.contains("hidden"), "{error}");
+        let error = Config::from_variables([("DISKEYVAL_ALONE", "true"), (name, "hidden")]);
+        assert_matches!(error, Err(ConfigError::BadVariable { name: named, .. }) if named == name);
+    }
+
+    let of_others = "DISKEYVAL_REDIS_TLS_SERVICE_HOST=10.0.0.1 DISKEYVAL_LOCK_TOKEN=7 \
+                     DISKEYVAL_REDIS_TLS_PORT=tcp://10.0.0.1:6379 DISKEYVAL_DB_ENV_PATH=/bin \
+                     DISKEYVAL_DB_NAME=/web/diskeyval-db DISKEYVAL_TIMEOUT_MS=5s";
+    let mut running = Node::of(&mut command(&dir, &format!("{node} {of_others}")));
+    running.set("k", "v");
+    let mut probe = diskeyval();
+    probe.args(["ctl", "--data", &dir.file("data"), "get", "k"]).env("DISKEYVAL_DATA_DIR", "x");
+    let done = probe.output().expect("it runs");
+    assert!(done.status.success() && text(&done.stderr).contains("did you mean"), "{done:?}");
+}
+
+#[test]
+fn a_program_leaves_no_redis_port_without_the_protection_of_a_variable() {
+    let with_port = |name: &str, value: &str| {
+        let mut config = alone_with(name, value);
         config.redis = Some(diskeyval_mio::Redis::listen("127.0.0.1", 0).expect("an address"));
-        let error = error_of_programs(config).to_string();
+        config
+    };
+    for (name, value, remedy) in [
+        ("DISKEYVAL_REDIS_TLS", "true", "give that port TLS"),
+        ("DISKEYVAL_REDIS_PASSWORD_FILE", "file", "give that port passwords"),
+    ] {
+        let error = error_of_programs(with_port(name, value)).to_string();
         assert!(error.contains(name) && error.contains(remedy), "{error}");
     }
-
-    let of_platforms =
-        "DISKEYVAL_REDIS_TLS_SERVICE_HOST=10.0.0.1 DISKEYVAL_REDIS_TLS_PORT=tcp://10.0.0.1:6379";
-    let harmless = "DISKEYVAL_REDIS_URL=x DISKEYVAL_REDIS_HOST=x DISKEYVAL_REDIS_SSL=false \
-                    DISKEYVAL_REDIS_TLS=false";
-    starts(&dir, &format!("{plain} {of_platforms} {harmless}"));
-    starts(&dir, "--alone DISKEYVAL_REDIS_SSL=true");
-    starts(
-        &dir,
-        &format!(
-            "{plain} --redis-cert redis.pem --redis-key redis-key.pem DISKEYVAL_REDIS_SSL=true"
-        ),
-    );
-}
-
-#[test]
-fn a_variable_that_asks_in_vain_for_passwords_or_client_certificates_leaves_no_open_redis_port() {
-    let dir = Scratch::with_certs(&["redis"]);
-    fs::write(dir.file("password"), "hidden").expect("a file");
-    let plain = "--alone --data data --redis 127.0.0.1:0";
-    let encrypted = format!("{plain} --redis-cert redis.pem --redis-key redis-key.pem");
-    for (port, names, option, file) in [
-        (plain, ["PASSWORD", "PASWORD_FILE", "USER_FILE", "ACLFILE"], "password-file", "password"),
-        (
-            &encrypted,
-            ["CLIENTCA", "CLIENT_CA_FILE", "TLS_CA_CERT", "CLEINT_CA"],
-            "client-ca",
-            "ca.pem",
-        ),
-    ] {
-        for name in names.map(|name| format!("DISKEYVAL_REDIS_{name}")) {
-            let remedy = format!("DISKEYVAL_REDIS_{}", option.to_uppercase().replace('-', "_"));
-            assert!(
-                !is_refused(&dir, &format!("{port} {name}=hidden"), &[&name, &remedy])
-                    .contains("hidden")
-            );
-        }
-        starts(&dir, &format!("{port} --redis-{option} {file} DISKEYVAL_REDIS_{}=x", names[0]));
-    }
+    diskeyval_mio::Node::start(with_port("DISKEYVAL_REDIS_TLS", "false")).expect("it starts").end();
 }
 
 #[test]

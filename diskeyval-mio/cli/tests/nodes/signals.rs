@@ -142,7 +142,7 @@ fn only_a_second_ctrl_c_ends_a_program_whose_shutdown_hangs() {
     let program = |config| {
         let (_node, signals) = blocking(config);
         // A blocking call cannot say that it has begun, so a second node stands in for it.
-        let alone = Config::new("other").expect("a name").secret(&secret());
+        let alone = Config::new("other").expect("a name").secret(&secret()).temporary();
         let (_other, of_other) = asynchronous(alone);
         let _waits = of_other.wait();
         say("serves");

@@ -275,7 +275,7 @@ fn observing(fixture: &Fixture) {
         let [own] = ports();
         let mut config = Config::discover(&format!("127.0.0.1:{port}")).expect("an address").join();
         config.discovery.iter_mut().for_each(|discovery| discovery.voters = 1);
-        short_lived(config.listen("127.0.0.1", own))
+        short_lived(config.listen("127.0.0.1", own).temporary())
     };
     let learners = [(); 7].map(|()| fixture.start(&joiner()));
     learners.iter().for_each(|learner| learner.wait_for(|standing| *standing == Standing::Learner));

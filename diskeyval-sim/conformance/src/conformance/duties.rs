@@ -145,6 +145,7 @@ fn single() -> Config {
         .listen("127.0.0.1", free_address().port())
         .secret(SECRET)
         .bootstrap()
+        .temporary()
 }
 
 /// Returns the configurations of replicas with discovery, by rising ports and ids. So the first
@@ -158,7 +159,8 @@ fn replicas<const N: usize>() -> [Config; N] {
             .expect("good names")
             .listen("127.0.0.1", port)
             .secret(SECRET)
-            .bootstrap();
+            .bootstrap()
+            .temporary();
         config.node_id = NodeId::new(&format!("n{port}")).expect("a good name");
         let discovery = config.discovery.as_mut().expect("it was just set");
         (discovery.handover, discovery.replace_after) = (PATIENCE, 10 * PATIENCE);

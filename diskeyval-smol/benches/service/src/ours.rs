@@ -16,7 +16,7 @@ fn config(setup: &Setup) -> Result<Config> {
         .secret(&setup.secret);
     config.advertise = Some(setup.address(setup.replica).parse()?);
     config.max_clock_drift = setup.lease_reads.then_some(50);
-    Ok(if setup.durable { config.persist(&setup.dir).bootstrap() } else { config })
+    Ok(if setup.durable { config.persist(&setup.dir).bootstrap() } else { config.temporary() })
 }
 
 pub async fn on_smol(setup: &Setup) -> Result<diskeyval_smol::Node> {

@@ -31,28 +31,17 @@ pub const OF_THE_COMMAND: [&str; 11] = [
 struct Protection {
     name: &'static str,
     options: &'static [&'static str],
-    /// What other programs have in the names of such variables, after `REDIS`. A name ends with
-    /// `_`.
-    parts: &'static [&'static str],
 }
 
 const TLS: Protection = Protection {
     name: "TLS",
     options: &["redis-tls", "redis-cert", "redis-key", "redis-client-ca", "redis-tls12"],
-    parts: &["TLS", "SSL", "CERT", "CRT", "KEY_FILE", "KEYFILE", "_CA_"],
 };
 
-const PASSWORDS: Protection = Protection {
-    name: "passwords",
-    options: &["redis-password-file", "redis-users-file"],
-    parts: &["PASS", "USERS", "ACL"],
-};
+const PASSWORDS: Protection =
+    Protection { name: "passwords", options: &["redis-password-file", "redis-users-file"] };
 
-const CLIENT_CA: Protection = Protection {
-    name: "CA for clients",
-    options: &["redis-client-ca"],
-    parts: &["_CA_", "CLIENTCA", "CACERT", "CAFILE", "MTLS", "AUTH_CLIENTS"],
-};
+const CLIENT_CA: Protection = Protection { name: "CA for clients", options: &["redis-client-ca"] };
 
 /// The beginnings of variables that are no options: `lock` sets the first one, and the others
 /// belong to the demo and to tests.
@@ -121,36 +110,51 @@ impl Variables {
         NodeOption::all().flat_map(of_option).collect()
     }
 
+    /// Checks that each variable is an option, or is set by others. A node makes this check, since
+    /// it would run without what a mistyped variable asks for, such as its volume or TLS.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadVariable`], without the value, which may be a secret.
+    pub fn check_names(&self) -> Result<(), ConfigError> {
+        let Some((name, nearest)) = self.unknown().next() else { return Ok(()) };
+        let why = format!("it is no option: did you mean {nearest}? Correct or remove it");
+        Err(ConfigError::BadVariable { name: name.clone(), why })
+    }
+
     /// Returns a warning for each variable that is probably a mistake. None of them has a value,
     /// which may be a secret.
     pub fn warnings(&self) -> Vec<String> {
-        let known: Vec<String> =
-            NodeOption::all().map(NodeOption::name).chain(OF_THE_COMMAND).map(name_of).collect();
-        let warning = |(name, value): (&String, &String)| {
-            if known.contains(name) {
-                let is_quoted = ['"', '\'']
-                    .iter()
-                    .any(|mark| value.starts_with(*mark) && value.ends_with(*mark));
-                return is_quoted.then(|| {
-                    format!(
-                        "the value of {name} has quotation marks around it, which count as a part \
-                         of it"
-                    )
-                });
-            }
-            let nearest = known.iter().min_by_key(|other| distance(&name.to_uppercase(), other))?;
-            (!is_set_by_others(name, value))
-                .then(|| format!("{name} is no option, and has no effect: did you mean {nearest}?"))
+        let unknown = self.unknown().map(|(name, nearest)| {
+            format!("{name} is no option, and has no effect: did you mean {nearest}?")
+        });
+        let is_quoted = |value: &String| {
+            ['"', '\''].iter().any(|mark| value.starts_with(*mark) && value.ends_with(*mark))
         };
-        self.0.iter().filter_map(warning).collect()
+        let quoted = known_names().filter(|name| self.0.get(name).is_some_and(is_quoted));
+        let quoted = quoted.map(|name| {
+            format!(
+                "the value of {name} has quotation marks around it, which count as a part of it"
+            )
+        });
+        unknown.chain(quoted).collect()
+    }
+
+    /// Returns the names that are no options and are not set by others, each with the name that
+    /// resembles it most.
+    fn unknown(&self) -> impl Iterator<Item = (&String, String)> {
+        let is_unknown = |(name, value): &(&String, &String)| {
+            known_names().all(|known| known != **name) && !is_set_by_others(name, value)
+        };
+        self.0.iter().filter(is_unknown).filter_map(|(name, _)| {
+            Some((name, known_names().min_by_key(|known| distance(&name.to_uppercase(), known))?))
+        })
     }
 
     /// Checks that no variable asks in vain for a protection of the Redis port: TLS, passwords or
     /// certificates of clients.
     ///
     /// # Errors
-    /// [`ConfigError::BadVariable`] if the port lacks one, and a variable is or resembles an option
-    /// for it.
+    /// [`ConfigError::BadVariable`] if the port lacks one, although a variable gives it.
     pub fn check_redis_port(&self, config: &Config) -> Result<(), ConfigError> {
         let Some(redis) = &config.redis else { return Ok(()) };
         let has_client_ca = redis.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
@@ -165,46 +169,26 @@ impl Variables {
     }
 
     fn check_unasked(&self, missing: &Protection) -> Result<(), ConfigError> {
-        let asks_for_it = |(name, value): &(&String, &String)| {
-            missing.is_meant_by(&name.to_uppercase())
-                && values::switch(value) != Ok(false)
-                && !is_set_by_others(name, value)
+        let asks_for_it = |option: &&&str| {
+            self.get(option).is_some_and(|value| values::switch(value) != Ok(false))
         };
-        let Some((name, _)) = self.0.iter().find(asks_for_it) else { return Ok(()) };
-        let (what, options) =
-            (missing.name, Vec::from_iter(missing.options.iter().map(|option| name_of(option))));
-        let why = match options.contains(name) {
-            true => format!(
-                "the program sets a Redis port without {what}: give that port {what}, or remove \
-                 the variable"
-            ),
-            false => format!(
-                "it is no option, so the Redis port would have no {what}: remove it, or correct \
-                 it to one of {}",
-                options.join(", ")
-            ),
-        };
-        Err(ConfigError::BadVariable { name: name.clone(), why })
+        let Some(option) = missing.options.iter().find(asks_for_it) else { return Ok(()) };
+        let what = missing.name;
+        let why = format!(
+            "the program sets a Redis port without {what}: give that port {what}, or remove the \
+             variable"
+        );
+        Err(ConfigError::BadVariable { name: name_of(option), why })
     }
 }
 
-impl Protection {
-    /// Returns `true` for one of its options, for one with a slip, and for the names that other
-    /// programs use.
-    fn is_meant_by(&self, name: &str) -> bool {
-        let has_part = |rest: &str| self.parts.iter().any(|part| format!("{rest}_").contains(part));
-        let is_other_option = || {
-            NodeOption::all()
-                .any(|other| name_of(other.name()) == name && !self.options.contains(&other.name()))
-        };
-        (name.strip_prefix("DISKEYVAL_REDIS").is_some_and(has_part)
-            || self.options.iter().any(|option| distance(name, &name_of(option)) <= 2))
-            && !is_other_option()
-    }
+/// Returns the variables of all options of nodes, clients and the command.
+fn known_names() -> impl Iterator<Item = String> {
+    NodeOption::all().map(NodeOption::name).chain(OF_THE_COMMAND).map(name_of)
 }
 
-/// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service whose name begins
-/// with `diskeyval`.
+/// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service, or Docker of a
+/// link, whose name begins with `diskeyval`. A new service must not stop the next start of a node.
 fn is_set_by_others(name: &str, value: &str) -> bool {
     let has_port_number = name
         .split("_PORT_")
@@ -214,7 +198,10 @@ fn is_set_by_others(name: &str, value: &str) -> bool {
         || name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")
         || name.ends_with("_PORT") && value.contains("://");
-    is_of_service || NO_OPTIONS.iter().any(|start| name[PREFIX.len()..].starts_with(start))
+    let is_of_link = name.contains("_ENV_") || name.ends_with("_NAME") && value.starts_with('/');
+    is_of_service
+        || is_of_link
+        || NO_OPTIONS.iter().any(|start| name[PREFIX.len()..].starts_with(start))
 }
 
 /// Returns how many bytes have to be added and removed to make one name of the other.
@@ -243,15 +230,15 @@ impl Config {
     /// Reads the options of `diskeyval node` from variables: `DISKEYVAL_DISCOVER` for `--discover`,
     /// `DISKEYVAL_SECRET_FILE` for `--secret-file`, and so on. Sizes and times may have units, as
     /// `512Mi` and `10s`. Empty variables are ignored, and so are those that Kubernetes makes of a
-    /// service called `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that
-    /// has no effect.
+    /// service called `diskeyval`, or Docker of a link.
     ///
-    /// What the program sets afterwards overrides a variable, and the node logs a warning for that,
-    /// too. It does not start if a variable without effect would leave the Redis port without TLS
-    /// or passwords, or a new node's data outside the directory that was meant.
+    /// What the program sets afterwards overrides a variable, and the node logs a warning for that.
+    /// It does not start if a variable without effect would leave the Redis port without TLS or
+    /// passwords, or a new node's data outside the directory that was meant.
     ///
     /// # Errors
-    /// [`ConfigError::BadVariable`], which names the variable.
+    /// [`ConfigError::BadVariable`], which names the variable: its value is invalid, or it begins
+    /// with `DISKEYVAL_` and is no option.
     #[cfg(feature = "paths")]
     pub fn from_env() -> Result<Config, ConfigError> {
         Config::from_variables(environment())
@@ -277,6 +264,7 @@ impl Config {
         variables: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
     ) -> Result<Config, ConfigError> {
         let variables = Variables::of(variables);
+        variables.check_names()?;
         let mut config =
             Config { warnings: variables.warnings(), ..Config::new(Discovery::DRAWN_ID)? };
         let given = variables.given();
@@ -299,10 +287,9 @@ impl Config {
         if !config.alone && config.discovery.is_none() && variables.get("id").is_none() {
             let why = "set it to HOST:PORT of a name that lists all replicas. For one replica in \
                        development, set DISKEYVAL_ALONE=true; for fixed members, DISKEYVAL_ID";
-            let why = [&[why.into()], &variables.warnings()[..]].concat().join(". ");
-            return Err(ConfigError::BadVariable { name: name_of("discover"), why });
+            return Err(ConfigError::BadVariable { name: name_of("discover"), why: why.into() });
         }
-        Ok(Config { variables, is_from_operator: true, ..config })
+        Ok(Config { variables, ..config })
     }
 }
 
@@ -319,11 +306,13 @@ mod tests {
     }
 
     #[test]
-    fn the_variables_of_a_kubernetes_service_are_ignored() {
+    fn the_variables_of_a_kubernetes_service_and_of_a_docker_link_are_ignored() {
         let config = read(
             "DISKEYVAL_DISCOVER=app:8050\nDISKEYVAL_VOTERS=5\nDISKEYVAL_DATA=/data\
              \nDISKEYVAL_JOIN=true\nDISKEYVAL_ID=\nDISKEYVAL_PORT=tcp://10.0.0.1:6379\
-             \nDISKEYVAL_SERVICE_HOST=10.0.0.1\nDISKEYVAL_REDIS_PORT=tcp://10.0.0.2:6379",
+             \nDISKEYVAL_SERVICE_HOST=10.0.0.1\nDISKEYVAL_REDIS_PORT=tcp://10.0.0.2:6379\
+             \nDISKEYVAL_ENV_PATH=/bin\nDISKEYVAL_1_ENV_DISKEYVAL_DATA=/data\
+             \nDISKEYVAL_1_NAME=/web/diskeyval_1\nDISKEYVAL_DATA_DIR=",
         )
         .expect("good variables");
         assert_eq!(
@@ -359,17 +348,26 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_without_effect_gets_a_warning_without_its_value() {
+    fn an_unknown_variable_is_refused_without_its_value() {
         for (line, said) in [
             ("DISKEYVAL_DATA_DIR=hidden", "did you mean DISKEYVAL_DATA?"),
             ("DISKEYVAL_REDIS_PASSWORD=hidden", "did you mean DISKEYVAL_REDIS_PASSWORD_FILE?"),
             ("DISKEYVAL_ELECTION_TIMEOUT=hidden", "did you mean DISKEYVAL_ELECTION_TIMEOUT_MS?"),
             ("DISKEYVAL_MONTIOR=hidden", "did you mean DISKEYVAL_MONITOR?"),
             ("diskeyval_data=hidden", "did you mean DISKEYVAL_DATA?"),
-            ("DISKEYVAL_PORT=8050", "DISKEYVAL_PORT is no option"),
+            ("DISKEYVAL_PORT=8050", "DISKEYVAL_PORT cannot be used: it is no option"),
+            ("DISKEYVAL_CLUSTER_NAME=hidden", "did you mean DISKEYVAL_CLUSTER?"),
+        ] {
+            let error = read(&format!("DISKEYVAL_ID=a\n{line}")).expect_err(line).to_string();
+            assert!(error.contains(said) && !error.contains("hidden"), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_variable_without_effect_gets_a_warning_without_its_value() {
+        for (line, said) in [
             ("DISKEYVAL_DATA=\"hidden\"", "quotation marks"),
             ("DISKEYVAL_REDIS_TLS=True", "it needs DISKEYVAL_REDIS"),
-            ("DISKEYVAL_HOLD_LEVEL=true", "DISKEYVAL_HOLD_LEVEL is no option"),
             ("DISKEYVAL_CONFIG=hidden", "only the command"),
         ] {
             let warnings = read(&format!("DISKEYVAL_ID=a\n{line}")).expect(line).warnings;

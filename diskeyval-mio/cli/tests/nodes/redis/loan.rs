@@ -69,7 +69,7 @@ fn a_node_ends_during_a_loan() {
 #[test]
 fn a_driver_that_runs_by_itself_lends_and_returns_when_the_last_handle_is_dropped() {
     let (authority, config) =
-        (Authority::new("test").expect("a CA"), Config::new("n1").expect("an id"));
+        (Authority::new("test").expect("a CA"), Config::new("n1").expect("an id").temporary());
     let issued = authority.issue_node(&config.node_id).expect("a certificate");
     let mut config =
         config.listen("127.0.0.1", 0).tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());

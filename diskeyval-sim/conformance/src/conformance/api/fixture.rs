@@ -47,7 +47,7 @@ impl<'p> Fixture<'p> {
 
     /// Returns the configuration of a node at any free port, with a certificate of this fixture.
     pub(super) fn config(&self, name: &str) -> Config {
-        let mut config = Config::new(name).expect("a good name").bootstrap();
+        let mut config = Config::new(name).expect("a good name").bootstrap().temporary();
         config.tls = self.tls.get(&config.node_id).cloned();
         assert!(config.tls.is_some(), "a name of this fixture: {name}");
         config.proposal_timeout = LONG_TIMEOUT;

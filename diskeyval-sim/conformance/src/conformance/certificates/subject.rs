@@ -44,8 +44,11 @@ impl Subject {
         address: SocketAddr,
         peer: (&str, SocketAddr),
     ) -> Subject {
-        let mut config =
-            Config::new(name).expect("a good name").listen("127.0.0.1", address.port()).bootstrap();
+        let mut config = Config::new(name)
+            .expect("a good name")
+            .listen("127.0.0.1", address.port())
+            .bootstrap()
+            .temporary();
         config = config.peer(peer.0, "127.0.0.1", peer.1.port()).expect("a good name");
         config.tls = Some(world.issuer.node(name));
         config.advertise = Address::new("127.0.0.1", 1).ok();

@@ -52,7 +52,8 @@ fn pair(start: Start<'_>) -> [Running; 2] {
         let config = Config::new(&format!("n{own}"))
             .expect("a good name")
             .listen("127.0.0.1", ports[own])
-            .bootstrap();
+            .bootstrap()
+            .temporary();
         config
             .peer(&format!("n{other}"), "127.0.0.1", ports[other])
             .expect("a good peer")
@@ -134,7 +135,8 @@ pub(super) fn certificate_files_are_renewed(start: Start<'_>) {
     let mut config = Config::new("n1")
         .expect("a good name")
         .listen("127.0.0.1", port)
-        .tls_files(&paths[0], &paths[1], &paths[2]);
+        .tls_files(&paths[0], &paths[1], &paths[2])
+        .temporary();
     config.tls_files.as_mut().expect("they were just set").look_every = Duration::from_millis(100);
     let _running = start(config).serving();
     until("the old certificates are in use", || reaches_the_engine(dial(&old_peer, port)));
@@ -148,7 +150,8 @@ pub(super) fn begun_handshakes_survive_a_flood(start: Start<'_>) {
     let mut config = Config::new("n1")
         .expect("a good name")
         .listen("127.0.0.1", port)
-        .tls(&own.cert, &own.key, &own.ca);
+        .tls(&own.cert, &own.key, &own.ca)
+        .temporary();
     config.limits.max_strangers = 4;
     config.rpc_timeout = 2 * PATIENCE;
     let _running = start(config).serving();

@@ -220,6 +220,7 @@ impl Platform {
             Program::Node => command.args(["node", "--data", "data"]).stdout(Stdio::null()),
             Program::Service { is_idle, load } => {
                 command
+                    .env("DISKEYVAL_DATA", "data")
                     .env("DISKEYVAL_TEMPORARY", is_temporary.to_string())
                     .env("DISKEYVAL_ZONE", zone)
                     .stdout(Stdio::piped());
@@ -230,7 +231,7 @@ impl Platform {
                         .env("DISKEYVAL_HISTORY_BYTES", "256Ki");
                     // So would the part of the log that a snapshot leaves, which is a quarter of
                     // this.
-                    command.env("DISKEYVAL_DATA", "data").env("DISKEYVAL_COMPACT_EVERY", "1Mi");
+                    command.env("DISKEYVAL_COMPACT_EVERY", "1Mi");
                 }
                 command
                     .args(["--log", "info", "demo-service"])
