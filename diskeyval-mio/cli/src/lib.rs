@@ -24,6 +24,7 @@ mod log;
 mod node;
 mod notices;
 mod paths;
+mod peek;
 mod progress;
 mod prompt;
 mod recover;
@@ -100,6 +101,10 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
         notices::start_queue()
             .and_then(|()| allocator::return_free_pages())
             .map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
+    }
+    // The other subcommands only warn: a probe shares its environment with a running node.
+    if let Operation::Node(_) = command {
+        config::environment()?.check_names().map_err(Failure::input)?;
     }
     if let Operation::Node(_)
     | Operation::Ctl(_)
