@@ -6,6 +6,7 @@ pub(crate) mod deferred_close;
 pub(crate) mod deleted;
 pub(crate) mod directory;
 pub(crate) mod files;
+pub(crate) mod new_names;
 pub(crate) mod open_directory;
 pub(crate) mod permissions;
 pub(crate) mod recover;

@@ -11,6 +11,7 @@ mod watch;
 use std::cell::Cell;
 use std::ffi::OsString;
 use std::io::{self, ErrorKind, IsTerminal, Read, Write};
+use std::time::Duration;
 
 use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
@@ -53,7 +54,12 @@ pub(crate) trait Target {
     fn locate_beginning(&mut self, prefix: &[u8], earliest: u64, until: u64) -> Option<String>;
 
     /// Starts a cluster from the bytes of a backup, and returns the answer.
-    fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure>;
+    fn init_from(
+        &mut self,
+        backup: &mut dyn Read,
+        file: &str,
+        lock_wait: Option<Duration>,
+    ) -> Result<String, Failure>;
 
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);

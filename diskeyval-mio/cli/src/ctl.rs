@@ -280,8 +280,13 @@ impl Target for Connection<'_> {
         String::from_utf8(self.exchange(line.as_bytes()).ok()?).ok()
     }
 
-    fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure> {
-        self.send_backup(backup, file)
+    fn init_from(
+        &mut self,
+        backup: &mut dyn Read,
+        file: &str,
+        lock_wait: Option<Duration>,
+    ) -> Result<String, Failure> {
+        self.send_backup(backup, file, lock_wait)
     }
 
     fn note_backup(&mut self) {

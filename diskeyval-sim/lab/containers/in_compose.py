@@ -204,7 +204,7 @@ def loss() -> None:
         refusal = fails(f"docker exec {container} diskeyval ctl --data /data set greeting again")
         health = fails(f"docker exec {container} diskeyval ctl --data /data health")
         for text in refusal, health, sh(f"docker logs {container} 2>&1"):
-            assert "init BACKUP" in text, text
+            assert "init --from FILE" in text, text
     say(f"loss of all volumes: {health.splitlines()[-1]}")
     sh(manual("docker volume rm"))
     load.password = connect(PORTS).password

@@ -1,6 +1,8 @@
 //! The commands that use the files of their caller, or print more than one line. The command
 //! `diskeyval` carries them out.
 
+use std::time::Duration;
+
 use super::Arguments;
 
 /// A command that a node cannot answer with one line. The file `-` is the standard input or output.
@@ -15,7 +17,7 @@ pub enum CallerCommand {
     ImportBetween { file: String, after: u64, until: u64, is_dry_run: bool, flags: ImportFlags },
     Backup { file: String },
     Record { file: String },
-    InitFrom { file: String },
+    InitFrom { file: String, lock_wait: Option<Duration> },
 }
 
 /// What the user has said about the source of an import. Without it, a source that needs one of
@@ -51,6 +53,15 @@ pub(super) fn import_between(given: &Arguments) -> CallerCommand {
     }
 }
 
+pub(super) fn init_from(given: &Arguments) -> CallerCommand {
+    CallerCommand::InitFrom { file: given.file(0), lock_wait: None }
+}
+
+pub(super) fn init_with_lock_wait(given: &Arguments) -> CallerCommand {
+    let lock_wait = given.number(0).map(Duration::from_secs);
+    CallerCommand::InitFrom { file: given.file(1), lock_wait }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -63,6 +74,8 @@ mod tests {
                 .map_err(|mistake| mistake.why)
         };
         let flags = ImportFlags::default();
+        let init_from =
+            |file: &str, lock_wait| CallerCommand::InitFrom { file: file.into(), lock_wait };
         for (line, command) in [
             ("\u{feff}keys a/\r", CallerCommand::Keys { prefix: "a/".into() }),
             (r#"keys """#, CallerCommand::Keys { prefix: Vec::new() }),
@@ -93,8 +106,9 @@ mod tests {
                 },
             ),
             ("backup -", CallerCommand::Backup { file: "-".into() }),
-            ("init --from my backup", CallerCommand::InitFrom { file: "my backup".into() }),
-            ("init -", CallerCommand::InitFrom { file: "-".into() }),
+            ("init --from my backup", init_from("my backup", None)),
+            ("init --lock-wait 0 my backup", init_from("my backup", Some(Duration::ZERO))),
+            ("init -", init_from("-", None)),
         ] {
             assert_eq!(parse(line), Ok(Some(command)), "{line}");
         }

@@ -18,16 +18,23 @@ pub(super) fn init(
     Ok(answer_init(node, None, None, is_caller_waiting).into())
 }
 
-/// Carries out `init`, with the bytes of a backup if there is one, and returns the answer. Without
-/// a `timeout`, it waits for 60 s.
+/// Carries out `init`, and returns the answer. Without a `timeout`, it waits for 60 s.
+///
+/// A `backup` is given as its bytes, and the wait for locks if that is not the usual one.
 pub fn answer_init(
     node: &dyn Operate,
-    backup: Option<&mut dyn Read>,
+    backup: Option<(&mut dyn Read, Option<Duration>)>,
     timeout: Option<Duration>,
     is_caller_waiting: Awaited<'_>,
 ) -> String {
     let timeout = timeout.unwrap_or(INIT_TIMEOUT);
-    let answer = match backup.map(|bytes| read_backup_from(bytes, Path::new("the backup"))) {
+    let backup = backup.map(|(bytes, lock_wait)| {
+        read_backup_from(bytes, Path::new("the backup")).map(|backup| match lock_wait {
+            Some(wait) => backup.with_lock_wait(wait),
+            None => backup,
+        })
+    });
+    let answer = match backup {
         None => node
             .init(timeout, is_caller_waiting)
             .map(|is_new| if is_new { "ok" } else { "exists" }.into()),

@@ -147,7 +147,7 @@ impl Row {
                 "OLD" => Kind::Expected,
                 "V" | "NEW" | "JSON" => Kind::Value,
                 "FILE" => Kind::File,
-                "LIMIT" | "TOKEN" | "REVISION" | "UNTIL" => Kind::Number,
+                "LIMIT" | "TOKEN" | "REVISION" | "UNTIL" | "WAIT" => Kind::Number,
                 list if list.ends_with("...") => Kind::List,
                 _ => Kind::Word,
             };

@@ -182,14 +182,17 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(kinds::change)),
     row("init", Node, OperatorWrites, "starts a new, empty cluster; once, at any node", "ok | exists",
         Action::Run(init::init))
-        .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all \
-            data, fencing tokens would begin anew, so start from a backup then"),
+        .notes("it waits up to 60 s for the other nodes, or for --timeout-ms"),
     row("init --from FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
-        Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
-        .notes("this is for replicas with discovery that have lost all data, and keeps fencing \
-            tokens rising; fixed members use `diskeyval restore`"),
+        Action::Caller(for_callers::init_from))
+        .notes("this is for replicas with discovery that have lost all data; fixed members use \
+            `diskeyval restore`; the new cluster grants no lock for 60 s"),
+    row("init --lock-wait WAIT FILE", Moving, OperatorWrites, "the same, and grants no lock for WAIT seconds", "ok REVISION",
+        Action::Caller(for_callers::init_with_lock_wait))
+        .notes("name the longest TTL of a lock that the former cluster may have granted, or 0 for \
+            a copy that shares no holder with it"),
     row("init FILE", Moving, OperatorWrites, "short for `init --from FILE`; not for scripts", "ok REVISION",
-        Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
+        Action::Caller(for_callers::init_from))
         .notes("if FILE is a variable that is not set, this is a plain `init`"),
     row("recover --accept-data-loss", Moving, OperatorWrites, "forces a new cluster, if a majority is lost for good", "ok REVISION",
         Action::Command(|_| Ok(Command::Recover)))

@@ -18,6 +18,7 @@ use crate::crypto;
 use crate::disk::backup::BackupError;
 use crate::disk::directory::{Directory, end_restore, is_half_restored};
 use crate::disk::files::{DiskBackend, Files};
+use crate::disk::new_names::check_new_names;
 use crate::disk::open_directory::OpenDirectory;
 use crate::disk::recover::warn_if_ahead;
 use crate::error::StartError;
@@ -36,6 +37,9 @@ const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// after the backup, so they stay valid as fencing tokens: the first one follows from the time of
 /// day. `above` raises them further, which is needed only if the clock of this machine is earlier
 /// than that of an earlier restore.
+///
+/// The node does not serve beside a member of another cluster, and grants no lock for 60 s
+/// ([`Backup::with_lock_wait`]).
 ///
 /// After a crash at any time, the directory is complete, or no node starts there
 /// ([`StartError::HalfRestored`]).
@@ -97,6 +101,7 @@ fn restore_with<P: DiskBackend>(
         Err(error) => return Err(unreadable(error).into()),
     }
     let text = dir.to_str().ok_or_else(|| unreadable(io::Error::other("its name is no text")))?;
+    check_new_names(text).map_err(StartError::from)?;
     let mut settings = config.persist(text).validate().map_err(StartError::from)?;
     // The node must not bootstrap an empty cluster before it gets the keys.
     settings.set_joins();

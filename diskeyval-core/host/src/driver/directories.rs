@@ -3,15 +3,12 @@
 //!
 //! A node that has its data already starts: to refuse it would save nothing.
 
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use diskeyval_proto::internal::ConfigExt;
 use diskeyval_proto::{Config, ConfigError, FileName};
 
-/// What the name of a new directory may have, besides letters and digits. Any other character is a
-/// sign of text that a shell would have processed: a variable, a quotation, a comment or `~`.
-const PLAIN_SIGNS: &str = " ._-+@:,=";
+use crate::disk::new_names::{check_new_names, is_missing};
 
 /// Checks the directory of a configuration. Touches no file.
 pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
@@ -29,27 +26,6 @@ pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     let Some(unused) = config.variables().get("data") else { return Ok(()) };
     let remedy = "Call `persist_by_default` in place of `persist`, or remove the variable";
     check_replaced_directory("DISKEYVAL_DATA", unused.as_ref(), dir.as_ref(), remedy)
-}
-
-/// Checks that the parts of a path that would be created have plain names.
-fn check_new_names(dir: &str) -> Result<(), ConfigError> {
-    let missing = Path::new(dir).ancestors().take_while(|part| is_missing(part));
-    let mut chars = missing.filter_map(|part| part.file_name()?.to_str()).flat_map(str::chars);
-    let Some(odd) = chars.find(|char| !char.is_alphanumeric() && !PLAIN_SIGNS.contains(*char))
-    else {
-        return Ok(());
-    };
-    let why = format!(
-        "the directory {dir:?} (--data, DISKEYVAL_DATA, `persistence.dir`) does not exist, and is \
-         not created, since its name has {odd:?}: write the plain, full path, without variables, \
-         quotation marks or comments. If this name is meant, create the directory first"
-    );
-    Err(ConfigError::BadDirectory { why })
-}
-
-/// Returns `false` after any other error, too. Opening the directory then reports that one.
-fn is_missing(path: &Path) -> bool {
-    path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
 }
 
 /// Checks that no volume waits for the data at `unused`, which `source` names, while a new node

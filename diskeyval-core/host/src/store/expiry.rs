@@ -25,6 +25,8 @@ impl<K> Store<K> {
     ///
     /// If this process dies or is cut off, the next one gets the lock after `ttl`. The keys of
     /// locks begin with `lock/`, and [writes of them](diskeyval_proto::is_lock_key) are refused.
+    /// After a restore or a recovery, the call waits for 60 s, since the former cluster may have
+    /// promised the lock.
     ///
     /// # Errors
     /// As [`lease`](Store::lease).
@@ -37,7 +39,8 @@ impl<K> Store<K> {
         self.handle.lock(name, ttl).await.map(|lock| lock.keeping(self.keep_client()))
     }
 
-    /// Takes a lock if no process holds it or waits for it.
+    /// Takes a lock if no process holds it or waits for it. For 60 s after a restore or a
+    /// recovery, every lock counts as held.
     ///
     /// # Errors
     /// As [`lock`](Store::lock), and [`Refusal::LeaseEnded`](diskeyval_proto::Refusal::LeaseEnded)

@@ -39,8 +39,8 @@ pub(super) fn run(
             import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
                 .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
-        CallerCommand::InitFrom { file } => {
-            target.init_from(&mut open(file, source)?.into_reader(), file)?
+        CallerCommand::InitFrom { file, lock_wait } => {
+            target.init_from(&mut open(file, source)?.into_reader(), file, *lock_wait)?
         }
         CallerCommand::Import { file, flags } => import::run(target, file, *flags, None, source)?,
         CallerCommand::ImportBetween { file, after, until, is_dry_run, flags } => import::run(

@@ -1,6 +1,7 @@
 //! A node or client of this process as the target of commands.
 
 use std::io::Read;
+use std::time::Duration;
 
 use diskeyval_host::command::{
     Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_beginning, locate_copy,
@@ -37,10 +38,15 @@ impl Target for InProcess<'_> {
         Some(locate_beginning(self.node, prefix, earliest, until))
     }
 
-    fn init_from(&mut self, backup: &mut dyn Read, _: &str) -> Result<String, Failure> {
+    fn init_from(
+        &mut self,
+        backup: &mut dyn Read,
+        _: &str,
+        lock_wait: Option<Duration>,
+    ) -> Result<String, Failure> {
         Ok(match self.node.is_client() {
             true => not_for_clients().to_string(),
-            false => answer_init(self.node, Some(backup), None, &|| true),
+            false => answer_init(self.node, Some((backup, lock_wait)), None, &|| true),
         })
     }
 

@@ -56,11 +56,14 @@ impl Connection<'_> {
         &mut self,
         backup: &mut dyn Read,
         file: &str,
+        lock_wait: Option<Duration>,
     ) -> Result<String, Failure> {
         let text = |line: Vec<u8>| String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
-        let first = self
-            .exchange(&self.init_line("init-from"))
-            .map_err(|error| Failure::failed(self.give_up(&error)))?;
+        let mut line = self.init_line("init-from");
+        if let Some(wait) = lock_wait {
+            line.extend(format!(" locks={}", wait.as_secs()).bytes());
+        }
+        let first = self.exchange(&line).map_err(|error| Failure::failed(self.give_up(&error)))?;
         if first != b"ok\n" {
             return Ok(text(first));
         }

@@ -5,135 +5,15 @@ use std::fs;
 use std::io::{self, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use diskeyval_mio::{Client, ClientConfig, Config, ConfigError, StartError};
+use diskeyval_mio::{Config, ConfigError, StartError};
 use rustix::process::Signal;
 
 use crate::common::replicas::{replica_of, scratch, settle};
 use crate::common::*;
-
-/// Three nodes without `bootstrap`, with short grace periods: a silent member would be left out
-/// after a second.
-struct Cluster {
-    dir: Scratch,
-    ports: [u16; 3],
-    has_discovery: bool,
-}
-
-impl Cluster {
-    fn new(has_discovery: bool) -> Cluster {
-        Cluster { dir: scratch(), ports: ports(), has_discovery }
-    }
-
-    fn data(&self, which: usize) -> String {
-        self.dir.file(NAMES[which])
-    }
-
-    fn start_with(&self, which: usize, more: &[&str]) -> Node {
-        if self.has_discovery {
-            return replica_of(with_defaults(), &self.dir, &self.ports, self.ports[which], more);
-        }
-        let mut command = with_defaults();
-        command.args([
-            "node",
-            "--id",
-            NAMES[which],
-            "--listen",
-            &format!("127.0.0.1:{}", self.ports[which]),
-        ]);
-        for (peer, port) in NAMES.iter().zip(self.ports).filter(|(peer, _)| **peer != NAMES[which])
-        {
-            command.args(["--peer", &format!("{peer}=127.0.0.1:{port}")]);
-        }
-        Node::of(
-            command
-                .args(["--secret-file", &self.dir.file("secret"), "--founding-grace-ms", "100"])
-                .args(more),
-        )
-    }
-
-    fn start(&self, which: usize) -> Node {
-        self.start_with(which, &["--data", &self.data(which), "--allow-client", "web"])
-    }
-
-    fn start_all(&self) -> [Node; 3] {
-        [0, 1, 2].map(|which| self.start(which))
-    }
-
-    /// Starts the nodes and their cluster, which then has the key `k`.
-    fn founded(&self) -> [Node; 3] {
-        let mut nodes = self.start_all();
-        assert_eq!(self.ctl(1, &["init"]), (0, "ok".into()));
-        nodes[0].set("k", "v");
-        settle(&mut nodes);
-        nodes
-    }
-
-    fn lose(&self, which: usize) {
-        fs::remove_dir_all(self.data(which)).expect("it is there");
-    }
-
-    fn lose_all(&self, nodes: [Node; 3]) -> [Node; 3] {
-        drop(nodes);
-        (0..3).for_each(|which| self.lose(which));
-        self.start_all()
-    }
-
-    fn ctl(&self, which: usize, words: &[&str]) -> (i32, String) {
-        self.ctl_from(Stdio::null(), which, words)
-    }
-
-    fn ctl_from(&self, stdin: impl Into<Stdio>, which: usize, words: &[&str]) -> (i32, String) {
-        let mut command = with_defaults();
-        answer(
-            &command
-                .args(["ctl", "--data", &self.data(which)])
-                .args(words)
-                .stdin(stdin)
-                .output()
-                .expect("it runs"),
-        )
-    }
-
-    #[track_caller]
-    fn refuses(&self, which: usize, words: &[&str], why: &str) {
-        let (code, answer) = self.ctl(which, words);
-        assert!(
-            code == 1 && answer.starts_with("refused: ") && answer.contains(why),
-            "{code}: {answer}"
-        );
-    }
-
-    fn client(&self) -> Client {
-        let config =
-            ClientConfig::new("web").expect("a name").secret_file(&self.dir.file("secret"));
-        let config = self
-            .ports
-            .iter()
-            .fold(config, |config, port| config.node("127.0.0.1", *port).expect("valid"));
-        Client::connect(config).expect("it starts")
-    }
-}
-
-fn answer(done: &Output) -> (i32, String) {
-    (done.status.code().expect("no signal"), text(&done.stdout).trim_end().into())
-}
-
-/// Returns the token of a lock that was taken and released.
-fn token(client: &Client) -> u64 {
-    let mut token = None;
-    until("the client gets a lock", || {
-        token = client
-            .lock_timeout("job", Duration::from_secs(2), PATIENCE)
-            .ok()
-            .flatten()
-            .map(|lock| lock.token());
-        token.is_some()
-    });
-    token.expect("just looked")
-}
+use crate::three_nodes::{Cluster, answer, token};
 
 /// Checks that a node names `init` in its log, its errors and `health`. Each of the two answers
 /// takes longer than the grace period.
@@ -199,8 +79,11 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
     let damaged = cluster.dir.file("damaged.dkv");
     fs::write(&damaged, b"shutdown\n".repeat(100_000)).expect("a file");
     assert_eq!(cluster.ctl(2, &["init", "--from", &damaged]).0, 2);
-    let (code, answer) =
-        cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
+    let (code, answer) = cluster.ctl_from(
+        fs::File::open(&backup).expect("a file"),
+        2,
+        &["init", "--lock-wait", "0", "-"],
+    );
     assert!(code == 0 && answer.starts_with("ok "), "{answer}");
     let members = nodes[2].json("members");
     let voters =
@@ -210,19 +93,6 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
     assert_eq!(nodes[0].ask("get k"), "value v");
     let second = token(&client);
     assert!(second > first && client.exists("large") == Ok(true), "{first}, then {second}");
-
-    // Without a backup, an empty one raises the tokens.
-    let mut nodes = cluster.lose_all(nodes);
-    let empty = cluster.dir.file("empty.dkv");
-    assert!(
-        Node::of(with_defaults().args(["node", "--alone"]))
-            .ask(format!("backup {empty}"))
-            .starts_with("ok ")
-    );
-    assert_eq!(cluster.ctl(0, &["init", &empty]).0, 0);
-    settle(&mut nodes);
-    assert_eq!(nodes[1].ask("get k"), "absent");
-    assert!(token(&client) > second);
 }
 
 #[test]

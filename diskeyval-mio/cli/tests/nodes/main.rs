@@ -48,12 +48,14 @@ mod repeats;
 #[cfg(unix)]
 mod replica_clients;
 mod restore;
+mod returns;
 mod right_answers;
 mod rotation;
 mod service_calls;
 mod signals;
 mod states;
 mod successors;
+mod three_nodes;
 mod troubles;
 mod undo;
 mod warnings;

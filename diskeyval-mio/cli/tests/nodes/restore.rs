@@ -96,7 +96,7 @@ fn no_node_starts_where_a_restore_was_interrupted() {
 }
 
 /// The backup is dated 2025-01-01. It has the key `stays`, `session` with an hour to live, `later`
-/// with 300,000,000 s, and a lock.
+/// with 300,000,000 s, and a lock, which its holder may have renewed since.
 #[test]
 fn keys_that_have_expired_since_a_backup_are_not_restored() {
     let dir = Scratch::with_certs(&["n1"]);
@@ -106,13 +106,15 @@ fn keys_that_have_expired_since_a_backup_are_not_restored() {
         &data,
     ));
     let said = text(&done.stdout);
-    assert!(said.starts_with("2 keys of revision"), "{said}");
+    assert!(said.starts_with("3 keys of revision"), "{said}");
     assert!(
-        said.ends_with("the backup was made at 2025-01-01T00:00:00Z; 2 keys have expired since\n"),
+        said.ends_with("the backup was made at 2025-01-01T00:00:00Z; 1 key has expired since\n"),
         "{said}"
     );
     let mut node = node(&dir, &data);
-    assert_eq!(node.json("state"), serde_json::json!({"later": "v", "stays": "v"}));
+    let values = ["later", "stays", "session"].map(|key| node.ask(format!("get {key}")));
+    assert_eq!(values, ["value v", "value v", "absent"]);
+    assert_eq!(node.ask("count lock/"), "count 1");
     let ttl = node.ask("ttl later");
     let left: Option<f64> = ttl.strip_prefix("ttl ").and_then(|seconds| seconds.parse().ok());
     assert!(left.is_some_and(|left| left < 299_000_000.0), "{ttl}");

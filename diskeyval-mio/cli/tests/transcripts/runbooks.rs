@@ -216,19 +216,6 @@ fn all_replicas_are_lost() {
 }
 
 #[test]
-fn all_replicas_are_lost_without_a_backup() {
-    let mut fleet = Fleet::start();
-    let revision = |fleet: &Fleet| {
-        fleet.ctl(0, &["set", "k", "v"])[3..].trim_end().parse::<u64>().expect("a revision")
-    };
-    fleet.configure(320, "blue");
-    let before = revision(&fleet);
-    fleet.lose_all();
-    fleet.runbook("All data is lost without a backup").follow_all();
-    assert!(revision(&fleet) > before);
-}
-
-#[test]
 fn a_node_that_ran_alone_grows_into_three_replicas() {
     let mut fleet =
         Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more: &[] };

@@ -21,8 +21,9 @@
 //!   `ok COUNT`. `attached spared` answers `ok COUNT` for the locks and leased keys that the last
 //!   export has left out.
 //! - `attached init [MILLISECONDS]` is `init` with a time limit. After
-//!   `attached init-from [MILLISECONDS]`, the node answers `ok`, and the caller sends a backup in
-//!   such chunks, the last of which is empty. The answer to `init --from FILE` follows.
+//!   `attached init-from [MILLISECONDS] [locks=SECONDS]`, the node answers `ok`, and the caller
+//!   sends a backup in such chunks, the last of which is empty. The answer to `init --from FILE`
+//!   follows.
 //!
 //! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the
 //! place of the next chunk. In the answer to `state`, it follows the last value, and the connection
@@ -152,9 +153,15 @@ impl<'s> Caller<'s> {
         }
         let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();
         if let Some(name @ ("init" | "init-from")) = words.next() {
-            let timeout =
-                words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
-            return self.init(&node, name == "init-from", timeout, is_connected);
+            let number = |before: &str| {
+                words.clone().find_map(|word| word.strip_prefix(before)?.parse().ok())
+            };
+            let timeout = number("").map(Duration::from_millis);
+            if name == "init" {
+                return self.send_line(&answer_init(&node, None, timeout, is_connected));
+            }
+            let lock_wait = number("locks=").map(Duration::from_secs);
+            return self.init_from(&node, timeout, lock_wait, is_connected);
         }
         if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse_sent)
             && let Some(Command::Lock { name, ttl: wait }) = call.for_node
@@ -187,19 +194,16 @@ impl<'s> Caller<'s> {
         }
     }
 
-    fn init(
+    fn init_from(
         &mut self,
         node: &dyn Operate,
-        has_backup: bool,
         timeout: Option<Duration>,
+        lock_wait: Option<Duration>,
         is_connected: Awaited<'_>,
     ) -> io::Result<()> {
-        if !has_backup {
-            return self.send_line(&answer_init(node, None, timeout, is_connected));
-        }
         self.send_line("ok")?;
         let mut backup = Chunks { input: &mut self.input, left: Some(0) };
-        let answer = answer_init(node, Some(&mut backup), timeout, is_connected);
+        let answer = answer_init(node, Some((&mut backup, lock_wait)), timeout, is_connected);
         // The rest of a damaged backup must not be taken for commands.
         io::copy(&mut backup, &mut io::sink())?;
         self.send_line(&answer)

@@ -12,8 +12,10 @@ impl<A> Store<kind::Node<A>> {
     /// Nodes cannot tell their first start from the loss of all their directories, so they wait for
     /// this call, or for `diskeyval ctl init`. Make it once, at any one node, when an operator asks
     /// for it. **A program that calls it at each start serves an empty cluster after such a loss**,
-    /// as with [`Config::bootstrap`](diskeyval_proto::Config::bootstrap). Fencing tokens then begin
-    /// anew; [`init_from`](Store::init_from) keeps them rising.
+    /// as with [`Config::bootstrap`](diskeyval_proto::Config::bootstrap).
+    ///
+    /// The first revision follows from the time of day, so fencing tokens keep rising through such a
+    /// loss. Running clients and observers do not follow an empty cluster.
     ///
     /// All fixed members must run, or with discovery as many replicas as there shall be voters, and
     /// all that the name lists. The call waits for that for 60 s, unless
@@ -37,6 +39,7 @@ impl<A> Store<kind::Node<A>> {
     ///
     /// New revisions follow from the time of day, and are above those of the former cluster, so
     /// fencing tokens stay valid. The time since the date of the backup counts ([`Backup::as_of`]).
+    /// No lock is granted for 60 s ([`Backup::with_lock_wait`]).
     ///
     /// The call waits as [`init`](Store::init) does, and for 10 s at least, in which the other
     /// replicas learn of it. This replica is the only voter at first. The call succeeds once the
