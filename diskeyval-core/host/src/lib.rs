@@ -58,7 +58,8 @@ pub use disk::thread::DiskThread;
 pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{
-    BuildIdHasher, EngineExt, LOCK_WAIT, OpExt, SettingsExt, is_in_queue, is_lock_key, options,
+    BuildIdHasher, EngineExt, LOCK_WAIT, MAX_LOCK_WAIT, OpExt, SettingsExt, is_in_queue,
+    is_lock_key, options,
 };
 #[cfg(feature = "redis")]
 pub use diskeyval_redis::copied as redis_keys;

@@ -30,8 +30,8 @@ use crate::io::{Answer, Request};
 use crate::kv::View;
 pub use crate::kv::{
     BYTES_FOLLOW_BACKUP, BackupPair, BackupPairs, BackupSummary, BackupVerifier, JournalPage,
-    JournalScope, Key, LOCK_WAIT, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage,
-    is_lock_key, owned, pins_too_much,
+    JournalScope, Key, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage, is_lock_key, owned,
+    pins_too_much,
 };
 pub use crate::mutants::{Mutant, mutate};
 pub use crate::offline::{Examination, examine};
@@ -44,10 +44,10 @@ pub use crate::tls::provider;
 pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::{
     Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Decision, Found,
-    Hosts, Kept, Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch,
-    RangeLookup, RangeQuery, StepDown, Stop, TTLS, Tally, appended_from, appended_key, compact,
-    counter, is_in_queue, key_in_queue, millis, parse_queue_key, prefix_of_appended,
-    revision_ceiling, whole,
+    Hosts, Kept, LOCK_WAIT, Latencies, Lifetime, Lookup, Lookups, MAX_LOCK_WAIT, Measured,
+    PREFETCH_BATCH, Patch, RangeLookup, RangeQuery, StepDown, Stop, TTLS, Tally, appended_from,
+    appended_key, compact, counter, is_in_queue, key_in_queue, millis, parse_queue_key,
+    prefix_of_appended, revision_ceiling, whole,
 };
 use crate::types::{
     Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes,

@@ -511,6 +511,9 @@ mutants! {
     NoTermLeap, "no-term-leap", "O2", "A restarted voter that has not heard all others votes in the next term.";
     CommitNotStored, "commit-not-stored", "O2", "A restarted node drops entries that it knew to be committed.";
     FreshWaitsForEver, "fresh-waits-for-ever", "O3", "A restarted voter waits for a dead one without a limit.";
+    SoleVoterDoesNotLook, "sole-voter-does-not-look", "O7", "A restarted sole voter serves beside later members.";
+    SoleVoterDoesNotLeap, "sole-voter-does-not-leap", "O7", "A restarted sole voter leads a term that later members have used.";
+    SoleVoterStaysLeader, "sole-voter-stays-leader", "O7", "A sole voter ignores the leader of later members.";
     RivalIsForgotten, "rival-is-forgotten", "O4", "A restored node serves once the other cluster has an outage.";
     ObserversAreRivals, "observers-are-rivals", "O4", "A restored node waits for the observers of the former cluster.";
     NoLockPause, "no-lock-pause", "O5", "A restored cluster grants locks at once.";

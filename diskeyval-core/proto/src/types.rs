@@ -3,6 +3,7 @@
 mod activity;
 mod address;
 mod batch;
+mod beginning;
 mod callers;
 mod command;
 mod compact;
@@ -42,6 +43,8 @@ pub use batch::{
 pub(crate) use batch::{
     ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
 };
+pub(crate) use beginning::Beginning;
+pub use beginning::{LOCK_WAIT, MAX_LOCK_WAIT};
 pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{PREFETCH_BATCH, compact};

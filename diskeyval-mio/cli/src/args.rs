@@ -15,9 +15,9 @@ use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, Parser, ValueEnum};
 use clap_complete::Shell;
-use diskeyval_host::LOCK_WAIT;
 use diskeyval_host::command::{all_commands, describe_command};
 use diskeyval_host::describe_lookalike;
+use diskeyval_host::{LOCK_WAIT, MAX_LOCK_WAIT};
 use diskeyval_mio::{ConfigError, NodeId};
 
 use crate::bench::BenchArgs;
@@ -286,6 +286,7 @@ pub struct RestoreArgs {
     /// The new cluster grants no lock for this long, since the former one may have promised it.
     /// Use the longest TTL of your locks, or 0 for a copy that no holder uses
     #[arg(long, value_name = "SECONDS", default_value_t = LOCK_WAIT.as_secs())]
+    #[arg(value_parser = clap::value_parser!(u64).range(..=MAX_LOCK_WAIT.as_secs()))]
     pub(crate) lock_wait: u64,
 }
 

@@ -41,11 +41,16 @@ impl World<'_> {
         Ok(self.own_answer(ticket).cloned())
     }
 
-    /// Returns a backup that a node has made at a date.
-    pub(crate) fn back_up(&mut self, node: usize, date: Duration) -> Result<Backup, Violation> {
+    /// Returns a backup that a node has made at a date. A failure violates the caller's `rule`.
+    pub(crate) fn back_up(
+        &mut self,
+        rule: &'static str,
+        node: usize,
+        date: Duration,
+    ) -> Result<Backup, Violation> {
         let request = Request::Backup { read: Read::Linearizable };
         let Some(Answer::Backup(Ok(mut stream))) = self.call(node, request, CALL_WITHIN)? else {
-            return Err(Violation::new("I3", format!("{} makes no backup", name(node))));
+            return Err(Violation::new(rule, format!("{} makes no backup", name(node))));
         };
         stream.set_date(date);
         let mut reader = BackupReader::default();
@@ -55,7 +60,12 @@ impl World<'_> {
 
     /// Restores a backup into the empty directory of a node that has just started, as the command
     /// does: without connections, and the process ends before it serves.
-    pub(crate) fn restore(&mut self, node: usize, backup: Backup) -> Result<(), Violation> {
+    pub(crate) fn restore(
+        &mut self,
+        rule: &'static str,
+        node: usize,
+        backup: Backup,
+    ) -> Result<(), Violation> {
         self.say(&[node], || format!("an operator restores a backup for {}", name(node)));
         self.isolate(node, RESTORE_WITHIN);
         // The pause of locks is a lease.
@@ -65,7 +75,7 @@ impl World<'_> {
         self.run(end, is_open)?;
         let request = Request::Restore { backup: Box::new(backup), above: 0 };
         let Some(Answer::Recovered(Ok(_))) = self.call(node, request, CALL_WITHIN)? else {
-            return Err(Violation::new("O4", format!("{} restores no backup", name(node))));
+            return Err(Violation::new(rule, format!("{} restores no backup", name(node))));
         };
         self.kill(node, Death::Process);
         self.run(end, |_| false).map(drop)

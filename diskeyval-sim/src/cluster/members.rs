@@ -105,7 +105,7 @@ impl World<'_> {
     }
 
     /// Returns a member for a request. Without an address, the node connects by itself.
-    fn member(&self, id: &NodeId, with_address: bool) -> Member {
+    pub(crate) fn member(&self, id: &NodeId, with_address: bool) -> Member {
         let node = self.nodes_named(id).next().filter(|_| with_address);
         let address = node.map(|node| self.address_of(node).parse().expect("a good address"));
         Member { node: id.clone(), address }

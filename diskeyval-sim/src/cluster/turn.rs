@@ -254,7 +254,8 @@ impl World<'_> {
         let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
         let members = this.members.as_ref().filter(|_| !this.forces_new_cluster);
         let conduct = self.conduct.turn(&turn, role == RaftRole::Leader, &self.names, members);
-        // Restored directories are clusters of their own. O4 checks that at most one serves.
+        // Restored directories are clusters of their own. The scenario checks that at most one
+        // serves.
         let is_watched = before != Some(vitals)
             && self.variants.init().is_some()
             && self.variants.returns.is_none();

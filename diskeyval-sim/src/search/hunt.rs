@@ -18,8 +18,9 @@ use crate::trace::observe::Violation;
 use crate::workload::procedures;
 
 /// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`],
-/// one under load, one with discovery, one under pressure, one with stops, one with `init`, one with
-/// ranges, and one with data from the past. They find other faults than the standard clients do.
+/// one under load, one with discovery, one under pressure, one with stops, one with `init`, one
+/// with ranges, and one with data from the past. They find other faults than the standard
+/// clients do.
 const FURTHER_RUNS: [(u64, u64); 8] = [
     (8, procedures::FIRST),
     (10, FIRST_UNDER_LOAD),

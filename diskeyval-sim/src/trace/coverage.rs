@@ -104,6 +104,7 @@ const NAMED: &[&str] = &[
     "returns: an old copy, and the good one in time",
     "returns: the good copy loads for long",
     "returns: an old copy, and the good one halts",
+    "returns: an old copy of a sole voter",
     "returns: restored directories",
     "returns: a restore under holders of locks",
     "returns: init after a loss",

@@ -14,7 +14,7 @@ use diskeyval_sim::plan::Plan;
 /// their files.
 fn timeline(actions: &str) -> Timeline {
     let settings =
-        "diskeyval schedule 1\nnoise 7\nnodes 3\nhostile 8s\ndelay 100us 500us\ndisk 100us 1ms";
+        "diskeyval schedule 1\nnoise 8\nnodes 3\nhostile 8s\ndelay 100us 500us\ndisk 100us 1ms";
     let schedule =
         format!("{settings}\nat 1500ms transfer leader n1 group 0 for 1s strength 1\n{actions}");
     let (ran, recorded) = record(&Plan::parse(&schedule).expect("a schedule"));

@@ -5,6 +5,7 @@ use std::assert_matches;
 use std::collections::HashMap;
 use std::time::Duration;
 
+use diskeyval_host::OpExt;
 use diskeyval_sim::testing::{Cluster, Test};
 use diskeyval_sim::{Sim, builder::Outcome, plan::Plan};
 use diskeyval_smol::{Added, AnyStore, Command, Error, Expect, Expiry, Node, Op, Read, Refusal};
@@ -35,16 +36,29 @@ pub(crate) fn at_leader(call: impl AsyncFnOnce(Node) -> Result<(), Error> + 'sta
 
 /// Runs a function at a node, and at a remote client.
 fn passes(call: impl AsyncFn(AnyStore) -> Result<(), Error> + Copy + 'static) {
+    passes_in(async move |_, store| call(store).await);
+}
+
+/// The same for a function that needs the cluster, too.
+fn passes_in(call: impl AsyncFn(Cluster, AnyStore) -> Result<(), Error> + Copy + 'static) {
+    let at_leader = run("hostile 1s", |cluster| async move {
+        cluster.recovered().await;
+        let called = cluster.on_leader({
+            let cluster = cluster.clone();
+            move |node| async move { call(cluster, node).await }
+        });
+        called.await.expect("no crash").expect("no error");
+    });
     let at_client = run("hostile 1s", |cluster| async move {
         cluster.recovered().await;
-        let (done, is_done) = smol::channel::unbounded();
+        let ((done, is_done), same) = (smol::channel::unbounded(), cluster.clone());
         cluster.on_new_client(move |client| {
-            let done = done.clone();
-            async move { _ = done.try_send(call(client).await) }
+            let (done, cluster) = (done.clone(), same.clone());
+            async move { _ = done.try_send(call(cluster, client).await) }
         });
         is_done.recv().await.expect("no crash").expect("no error");
     });
-    for outcome in [at_leader(async move |node| call(node.into()).await), at_client] {
+    for outcome in [at_leader, at_client] {
         assert!(outcome.passed(), "{outcome}");
     }
 }
@@ -180,7 +194,7 @@ fn a_counter_expires_from_its_creation() {
 
 #[test]
 fn only_the_holder_passes_the_check_of_a_lock() {
-    passes(async |node| {
+    passes_in(async |cluster, node| {
         let lock = node.lock("job", S * 10).await?;
         for is_held in [true, false] {
             assert_eq!(node.batch([lock.check(), Op::add("batches", 1)]).await?.applied, is_held);
@@ -190,12 +204,18 @@ fn only_the_holder_passes_the_check_of_a_lock() {
                 Ok::<(), Error>(())
             });
             assert_eq!(ignoring.await.err(), (!is_held).then(|| Refusal::LeaseEnded.into()));
-            for (key, _) in node
-                .scan(diskeyval_smol::KeyRange::prefix("lock/"), Read::Linearizable)
-                .await?
-                .pairs
-            {
-                node.delete(key).await?;
+            // Another process does what `unlock --force` does.
+            let lease = lock.lease().id();
+            let queue = diskeyval_smol::KeyRange::prefix("lock/");
+            for (key, _) in node.scan(queue, Read::Linearizable).await?.pairs {
+                let ops = [Op::revoke(lease), Op::delete(key.clone())];
+                cluster.on_new_client(move |other: AnyStore| {
+                    let ops = ops.clone();
+                    async move { assert!(other.batch(ops).await.expect("no error").applied) }
+                });
+                while node.exists(key.clone()).await? {
+                    cluster.sleep(S / 10).await;
+                }
             }
         }
         assert_eq!(

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use diskeyval_proto::Error;
+use diskeyval_proto::internal::MAX_LOCK_WAIT;
 
 use super::{Arguments, Awaited, Operate, Response, error_reply, text};
 use crate::api::handle::INIT_TIMEOUT;
@@ -28,6 +29,9 @@ pub fn answer_init(
     is_caller_waiting: Awaited<'_>,
 ) -> String {
     let timeout = timeout.unwrap_or(INIT_TIMEOUT);
+    if backup.as_ref().is_some_and(|(_, lock_wait)| *lock_wait > Some(MAX_LOCK_WAIT)) {
+        return error_reply("--lock-wait takes seconds, up to 86400, since nothing ends it early");
+    }
     let backup = backup.map(|(bytes, lock_wait)| {
         read_backup_from(bytes, Path::new("the backup")).map(|backup| match lock_wait {
             Some(wait) => backup.with_lock_wait(wait),

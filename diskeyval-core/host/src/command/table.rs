@@ -186,11 +186,12 @@ pub(super) static TABLE: &[Row] = &[
     row("init --from FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
         Action::Caller(for_callers::init_from))
         .notes("this is for replicas with discovery that have lost all data; fixed members use \
-            `diskeyval restore`; the new cluster grants no lock for 60 s"),
+            `diskeyval restore`; the new cluster grants no lock for 60 s, or for the time in \
+            `init --lock-wait WAIT FILE`"),
     row("init --lock-wait WAIT FILE", Moving, OperatorWrites, "the same, and grants no lock for WAIT seconds", "ok REVISION",
         Action::Caller(for_callers::init_with_lock_wait))
         .notes("name the longest TTL of a lock that the former cluster may have granted, or 0 for \
-            a copy that shares no holder with it"),
+            a copy that shares no holder with it; the most is 86400"),
     row("init FILE", Moving, OperatorWrites, "short for `init --from FILE`; not for scripts", "ok REVISION",
         Action::Caller(for_callers::init_from))
         .notes("if FILE is a variable that is not set, this is a plain `init`"),

@@ -13,42 +13,24 @@
 //!    and failovers.
 
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use super::{Machine, Snapshot};
 use crate::mutants::mutate;
 use crate::types::{
-    ClusterId, EntryId, Genesis, Incarnation, Index, Membership, NodeId, Seat, StorageKind, Term,
-    first_revision, millis,
+    Beginning, EntryId, Genesis, Incarnation, Index, Membership, NodeId, Seat, StorageKind,
 };
-
-/// For how long a restored or recovered cluster grants no lock, by default.
-pub const LOCK_WAIT: Duration = Duration::from_secs(60);
-
-/// How a new cluster begins.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Beginning {
-    pub(crate) cluster: ClusterId,
-    /// The time since 1970, if it is known.
-    pub(crate) date: Option<Duration>,
-    /// The length of the pause of locks.
-    pub(crate) lock_wait: Duration,
-}
 
 impl Snapshot {
     /// Returns the empty state with which a cluster begins after `init`. Returns `None` if there is
     /// no revision for the date.
     pub(crate) fn empty(
-        cluster: ClusterId,
         storage: StorageKind,
         voters: Vec<Seat>,
-        date: Option<Duration>,
+        beginning: Beginning,
     ) -> Option<Snapshot> {
-        let index = Some(Index(first_revision(0, date)?)).filter(|it| *it <= Index::MAX_VALID)?;
-        mutate!(index, InitIgnoresTheDate => Index(1 << 40));
-        let last = EntryId { index, term: Term(1) };
+        let (cluster, last) = (beginning.cluster, beginning.first_entry()?);
         let genesis = Genesis { cluster, storage, members: Membership::of(voters) };
-        let machine = Machine::default().recovered(index, cluster, genesis.members.clone());
+        let machine = Machine::default().recovered(last.index, cluster, genesis.members.clone());
         Some(Snapshot { last, genesis, configuration: last, machine })
     }
 
@@ -58,12 +40,13 @@ impl Snapshot {
         self,
         node: &NodeId,
         incarnation: Incarnation,
-        Beginning { cluster, date, lock_wait }: Beginning,
+        beginning: Beginning,
     ) -> Option<Snapshot> {
-        let first = first_revision(self.last.index.0, date)?;
+        let first = beginning.revision_above(self.last.index.0)?;
+        let (cluster, pause) = (beginning.cluster, beginning.pause_millis());
         mutate!(first, RecoveredKeepsRevisions => self.last.index.0 + 1);
         mutate!(cluster, RecoveredKeepsCluster => self.genesis.cluster);
-        mutate!(lock_wait, NoLockPause => Duration::ZERO);
+        mutate!(pause, NoLockPause => 0);
         let last = EntryId { index: Index(first), ..self.last };
         let address =
             self.machine.members().and_then(|members| members.member(node)?.address.clone());
@@ -72,7 +55,7 @@ impl Snapshot {
         let genesis = Genesis { cluster, storage: self.genesis.storage, members: members.clone() };
         let mut machine = self.machine.recovered(last.index, cluster, members);
         machine.renew_locks(machine.expiries().time());
-        machine.pause_locks(millis(lock_wait));
+        machine.pause_locks(pause);
         Some(Snapshot { last, genesis, configuration: last, machine })
     }
 }

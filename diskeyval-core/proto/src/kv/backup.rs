@@ -357,7 +357,7 @@ impl BackupReader {
         Ok(Backup {
             snapshot: self.0.decoder.finish().map_err(|_| missing)?,
             date,
-            lock_wait: super::LOCK_WAIT,
+            lock_wait: crate::types::LOCK_WAIT,
         })
     }
 }

@@ -23,8 +23,7 @@ mod snapshot;
 mod view;
 
 pub use crate::types::lock_key::is_lock_key;
-pub(crate) use alone::Beginning;
-pub use alone::LOCK_WAIT;
+
 pub use backup::{
     BYTES_FOLLOW_BACKUP, Backup, BackupPair, BackupPairs, BackupReader, BackupStream,
     BackupSummary, BackupVerifier, BadBackup,

@@ -21,12 +21,12 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use crate::io::{DiskDone, DiskError, DiskOp, Recovery};
-use crate::kv::{Beginning, Decoder, Encoder, LOCK_WAIT, Machine, Snapshot};
+use crate::kv::{Decoder, Encoder, Machine, Snapshot};
 use crate::prng::{Prng, Seed};
 use crate::store::{NextIncarnation, Opening, Replay, Salvage, Unverified, Verified};
 use crate::types::{
-    ClusterId, Damage, EntryId, Genesis, Incarnation, Membership, NodeId, OpId, Payload,
-    StorageFault, Term,
+    Beginning, ClusterId, Damage, EntryId, Genesis, Incarnation, LOCK_WAIT, Membership, NodeId,
+    OpId, Payload, StorageFault, Term,
 };
 
 /// The size of the segments that this module creates. The node uses its configured size later.

@@ -45,7 +45,19 @@ impl Common {
         // Of two configurations, the one with the later term is newer, as for logs.
         let recency = |entry: EntryId| (entry.term, entry.index);
         let committed = self.possible_configurations().next().map_or_default(Configuration::entry);
+        let is_newer = recency(sender_configuration) > recency(committed);
         self.possible_configurations().any(|members| members.is_admitted_voter(from, incarnation))
-            || (recency(sender_configuration) > recency(committed) && !self.has_living_leader())
+            || (is_newer && !self.has_living_leader())
+    }
+
+    /// Returns `true` if a leader with this configuration shows that this node, a sole voter, runs
+    /// from an old copy: no other node can be elected without its vote. The node then follows that
+    /// leader, finds the conflict, and halts.
+    #[cold]
+    pub(super) fn is_outgrown_by(&self, leader_configuration: EntryId) -> bool {
+        let own = self.configuration().entry();
+        let is_outgrown = self.is_sole_voter() && leader_configuration.index > own.index;
+        mutate!(is_outgrown, SoleVoterStaysLeader => false);
+        is_outgrown
     }
 }

@@ -57,7 +57,8 @@ use candidate::Candidate;
 use common::{Claim, Common};
 use leader::Leader;
 use liveness::failover::FailoverTurns;
-use repair::fresh::{Fresh, Verdict};
+use repair::fresh::Fresh;
+pub(crate) use repair::fresh::WAIT_TIMEOUTS as FRESH_WAIT_TIMEOUTS;
 
 pub(crate) use configurations::ByName;
 pub(crate) use feed::LogMismatch;
@@ -482,8 +483,7 @@ impl Raft {
             }
             Transition::Campaign(handed_over) => {
                 // `count_vote` lets a fresh node get here only if it may proceed, or has to leap.
-                let verdict = common.judge_while_fresh(common.term().next(), common.log.last());
-                if verdict == Verdict::Leap && !handed_over {
+                if common.must_leap() && !handed_over {
                     let term = common.end_fresh_wait();
                     common.enter_term(term, None);
                 }

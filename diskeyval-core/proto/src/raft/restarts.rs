@@ -1,11 +1,12 @@
 //! How a node that has restarted takes part in elections, until it has caught up with a leader
 //! (`repair/fresh.rs`).
 
+use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::message::VoteRequest;
 use crate::raft::repair::fresh::Verdict;
 use crate::raft::{Raft, Transition};
-use crate::types::{EntryId, Index, NodeId, Term};
+use crate::types::{Configuration, EntryId, Index, NodeId, Term};
 
 impl Common {
     /// Counts the wait of a fresh node up to now.
@@ -71,6 +72,20 @@ impl Common {
         }
     }
 
+    pub(super) fn is_sole_voter(&self) -> bool {
+        let configuration = self.configuration();
+        matches!(configuration, Configuration::Seats(..))
+            && configuration.is_majority(|id| *id == self.id)
+    }
+
+    /// Returns `true` if this node has to leap before it campaigns. A sole voter hears nobody, and
+    /// voters that its copy has forgotten may have led the next terms.
+    pub(super) fn must_leap(&self) -> bool {
+        let is_alone = self.fresh.is_some() && self.is_sole_voter();
+        mutate!(is_alone, SoleVoterDoesNotLeap => false);
+        is_alone || self.judge_while_fresh(self.term().next(), self.log.last()) == Verdict::Leap
+    }
+
     /// Ends the wait of a fresh node, and returns the term to which it leaps.
     pub(super) fn end_fresh_wait(&mut self) -> Term {
         let term = self.term();
@@ -87,6 +102,11 @@ impl Raft {
         if self.common.extra_election_timeouts() == 0 {
             self.common.hasten_election();
         }
+    }
+
+    /// Returns `true` if this node needs no vote but its own.
+    pub(crate) fn is_sole_voter(&self) -> bool {
+        self.common.is_sole_voter()
     }
 
     /// Records that a node says that it still loads its data.

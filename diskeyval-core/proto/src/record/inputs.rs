@@ -18,11 +18,11 @@ use super::digest::Digest;
 use crate::config::{ClientAccess, Limits, Settings};
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
-use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, LOCK_WAIT, Scan};
+use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
     Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError,
-    DialId, KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind,
-    Ticket,
+    DialId, KeyRange, LOCK_WAIT, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery,
+    StorageKind, Ticket,
 };
 
 /// One record. For writing, it borrows from the input.

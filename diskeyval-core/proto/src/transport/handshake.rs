@@ -219,7 +219,7 @@ impl Transport {
                 (Err(_), None) => PeerState::Silence,
             };
         }
-        self.note_cluster(&hello.node, None, hello.cluster);
+        self.look_at_hello(hello);
         checked?;
         if self.peers.get(&hello.node).is_none_or(|peer| peer.is_provisional) {
             self.accept_provisional(hello)?;

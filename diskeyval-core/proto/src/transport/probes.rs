@@ -327,7 +327,7 @@ impl Transport {
             self.links.remove(&conn);
             return self.refuse_quietly(conn, CloseReason::Stopping);
         }
-        self.note_cluster(from, None, said.cluster());
+        self.look_at_probe((from, said.boot), None, said.cluster());
         self.note_data(from, &said, None);
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
             replicas.on_probe_from_member(from, cluster, self.now);
@@ -437,7 +437,7 @@ impl Transport {
         let is_ours = self.is_ours(&said);
         let observes = introduction.intent == Intent::Observe;
         mutate!(observes, ObserversAreRivals => false);
-        let member_of = said.cluster().filter(|_| !observes);
+        let (boot, member_of) = (said.boot, said.cluster().filter(|_| !observes));
         let Some(replicas) = &mut self.replicas else { return };
         if !is_ours && replicas.is_probe_of_unlisted(dial) {
             return self.probe_failed(dial, &"it is not listed, and belongs to another cluster");
@@ -447,7 +447,7 @@ impl Transport {
         else {
             return;
         };
-        self.note_cluster(&id, Some(&address), member_of);
+        self.look_at_probe((&id, boot), Some(&address), member_of);
         if !is_ours || id == self.hello.node {
             return;
         }

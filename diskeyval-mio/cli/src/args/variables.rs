@@ -15,7 +15,7 @@ use diskeyval_host::options::{NodeOption, values, variables};
 const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
 
 /// Each time, somebody has to type these.
-const NEVER: [&str; 3] = ["accept-data-loss", "from", "above"];
+const NEVER: [&str; 4] = ["accept-data-loss", "from", "above", "lock-wait"];
 
 /// The options that variables have given, each with its variable.
 pub(super) struct Used(Vec<(String, String)>);

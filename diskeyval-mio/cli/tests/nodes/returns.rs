@@ -126,6 +126,57 @@ fn a_restore_on_every_member_gives_one_cluster() {
 }
 
 #[test]
+fn copies_of_a_restored_directory_do_not_serve_beside_each_other() {
+    let cluster = Cluster::new(true);
+    let nodes = cluster.founded();
+    back_up(&cluster);
+    drop(nodes);
+    (0..3).for_each(|which| cluster.lose(which));
+    restore(&cluster, 0, &[]);
+    (1..3).for_each(|which| copy_directory(&cluster.data(0), &cluster.data(which)));
+
+    let [mut first, mut second, mut third] = cluster.start_all();
+    for node in [&mut second, &mut third] {
+        node.error_with("runs with a copy of this directory");
+        node.refuses("set k w", "Keep one copy");
+    }
+    drop((second, third));
+    (1..3).for_each(|which| cluster.lose(which));
+    let _blank = [1, 2].map(|which| cluster.start(which));
+    until("the first serves", || first.ask("get k") == "value v");
+}
+
+#[test]
+fn a_copy_from_the_time_of_a_sole_voter_rejoins_the_later_members() {
+    for has_served in [false, true] {
+        let (cluster, copy) = (Cluster::new(true), Scratch::new());
+        let nodes = cluster.founded();
+        back_up(&cluster);
+        drop(nodes);
+        (0..3).for_each(|which| cluster.lose(which));
+        restore(&cluster, 0, &[]);
+        if has_served {
+            cluster.start(0).set("k", "old");
+        }
+        copy_directory(&cluster.data(0), &copy.file("n1"));
+        let mut nodes = cluster.start_all();
+        settle(&mut nodes);
+        nodes[0].set("k", "new");
+
+        nodes[0].ends_on(Signal::KILL);
+        cluster.lose(0);
+        copy_directory(&copy.file("n1"), &cluster.data(0));
+        nodes[0] = cluster.start(0);
+        until("it serves", || {
+            let answer = nodes[0].ask("get k");
+            assert!(answer == "value new" || answer.starts_with("refused: "), "{answer}");
+            answer == "value new"
+        });
+        settle(&mut nodes);
+    }
+}
+
+#[test]
 fn a_restored_member_takes_no_client_from_its_living_cluster() {
     let cluster = Cluster::new(true);
     let [first, mut second, _third] = cluster.founded();

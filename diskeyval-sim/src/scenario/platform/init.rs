@@ -51,7 +51,7 @@ fn restore_beside_observers(platform: &mut Platform<'_, '_>, saved: &Saved) -> C
     platform.outlast()?;
     let restored = platform.add(1)[0];
     let node = platform.world.node_of(restored);
-    platform.world.restore(node, (*saved.backup).clone())?;
+    platform.world.restore("O4", node, (*saved.backup).clone())?;
     platform.world.start_replica(restored);
     let limit = platform.discovery.patience() * 2 + SECOND * 5;
     platform.wait_by("O4", limit, SECOND / 4, "a restored replica serves", |platform| {
@@ -167,7 +167,7 @@ fn check_answers(platform: &Platform<'_, '_>, calls: &[Ticket]) -> Checked {
 fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     let node = platform.world.node_of(replica);
     platform.world.call(node, Request::Write(Command::set(SAVED, "yes")), SECOND * 5)?;
-    let backup = Box::new(platform.world.back_up(node, Duration::ZERO)?);
+    let backup = Box::new(platform.world.back_up("I3", node, Duration::ZERO)?);
     // The cluster goes on after its backup.
     platform.pause(SECOND)?;
     let last_revision = platform.world.vitals(node).map_or_default(|vitals| vitals.last.index.0);

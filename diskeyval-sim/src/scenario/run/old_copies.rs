@@ -1,9 +1,8 @@
-//! O1 to O3: one voter is down during a write, and one of the other two later starts from an old
-//! copy of its directory.
+//! O1 to O3 and O7: a voter starts from an old copy of its directory.
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, Request, Standing};
+use diskeyval_core::{Engine, MemberChange, NodeId, Request, Standing};
 
 use super::returns::{ALL, AMPLE, SECOND, await_leader, has, pause, set};
 use super::{fresh_wait, highest_term, must};
@@ -148,6 +147,71 @@ pub(super) fn good_copy_is_late(
     must(world, "O2", AMPLE, "the node with the lost write does not halt", has_halted)?;
     world.coverage.count("returns: an old copy, and the good one halts");
     set(world, lagging, "after", "yes").map(drop)
+}
+
+/// O7: the copy is from the time when its node was the only voter, so it needs no vote. It does not
+/// serve beside the later members. If they were down, nodes that serve agree after their return.
+pub(super) fn copy_is_of_a_sole_voter(
+    world: &mut World<'_>,
+    choices: &mut Choices<'_>,
+) -> Result<(), Violation> {
+    let id = |node: usize| NodeId::new(name(node).as_str()).expect("a valid name");
+    let backup = world.back_up("O7", 0, Duration::ZERO)?;
+    world.lose_all_volumes(&ALL);
+    world.start(0);
+    world.restore("O7", 0, backup)?;
+    world.copy_directory(0);
+    world.start(0);
+    set(world, 0, "before", "yes")?;
+    if choices.chance(2, 3) {
+        world.copy_directory(0);
+    }
+    ALL.into_iter().for_each(|node| world.start(node));
+    let members = Vec::from_iter(ALL.map(|node| world.member(&id(node), true)));
+    world.call(
+        0,
+        Request::ChangeMembers { change: MemberChange::Reconfigure { members } },
+        AMPLE,
+    )?;
+    await_leader(world, &ALL, "O7", AMPLE)?;
+    set(world, 0, KEY, "paid")?;
+    let timeout = world.setting.election_timeout;
+    pause(world, timeout * 2)?;
+
+    let are_others_late = choices.chance(1, 2);
+    let are_others_restarted = are_others_late || choices.chance(1, 2);
+    world.take_down(0, false);
+    world.return_to_copy(0);
+    if are_others_restarted {
+        [1, 2].into_iter().for_each(|node| world.take_down(node, false));
+    }
+    world.start(0);
+    if are_others_late {
+        set(world, 0, "after", "yes")?;
+    }
+    ALL.into_iter().for_each(|node| world.start(node));
+    if are_others_late {
+        pause(world, AMPLE * 2)?;
+        let mut found = Vec::new();
+        for node in ALL {
+            found.extend(has(world, node, KEY)?);
+        }
+        if found.contains(&true) == found.contains(&false) {
+            return Err(Violation::new("O7", format!("the nodes that serve find {found:?}")));
+        }
+    } else {
+        if has(world, 0, KEY)? == Some(false) {
+            return Err(Violation::new("O7", "an old copy serves beside the later members"));
+        }
+        await_leader(world, &ALL, "O7", AMPLE)?;
+        // It is a voter like the others again.
+        let to = Some(id(0));
+        world.call(0, Request::TransferLeadership { to }, AMPLE)?;
+        let leads = |world: &World<'_>| world.engine(0).is_some_and(Engine::is_leader);
+        must(world, "O7", AMPLE, "the node of the old copy cannot lead", leads)?;
+    }
+    world.coverage.count("returns: an old copy of a sole voter");
+    Ok(())
 }
 
 /// Waits for a leader, which must come within a limit unless votes are split.

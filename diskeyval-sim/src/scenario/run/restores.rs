@@ -27,7 +27,7 @@ pub(super) fn one_cluster_serves(
     choices: &mut Choices<'_>,
 ) -> Result<(), Violation> {
     set(world, 0, "saved", "yes")?;
-    let backup = world.back_up(0, DATE)?;
+    let backup = world.back_up("O4", 0, DATE)?;
     let (first, is_lost) = (choices.place(3), choices.chance(1, 2));
     let count = if is_lost { 1 + choices.place(3) } else { 1 };
     let restored: Vec<usize> = (0..count).map(|nth| (first + nth) % 3).collect();
@@ -37,7 +37,7 @@ pub(super) fn one_cluster_serves(
     for node in &restored {
         world.take_down(*node, true);
         world.start(*node);
-        world.restore(*node, backup.clone())?;
+        world.restore("O4", *node, backup.clone())?;
     }
     for nth in 0..3 {
         world.start((first + nth) % 3);
@@ -84,7 +84,7 @@ pub(super) fn no_lock_is_given_away(
     let known = whole(choices.span((SECOND * 3, MINUTE * 2)));
     let unknown = whole(choices.span((SECOND * 3, MINUTE)));
     let has_known = try_lock(world, b'k', known)?;
-    let backup = world.back_up(0, DATE)?;
+    let backup = world.back_up("O4", 0, DATE)?;
     if !has_known || !try_lock(world, b'u', unknown)? {
         return Err(Violation::new("O5", "a cluster that `init` has started grants no lock"));
     }
@@ -92,7 +92,7 @@ pub(super) fn no_lock_is_given_away(
     let (stopped_at, age) = (world.now, *choices.pick(&[Duration::ZERO, MINUTE, MINUTE * 600]));
     world.lose_all_volumes(&ALL);
     world.start(0);
-    world.restore(0, backup.as_of(DATE + age))?;
+    world.restore("O4", 0, backup.as_of(DATE + age))?;
     ALL.into_iter().for_each(|node| world.start(node));
     set(world, 0, "key", "at once")?;
     let restart_at = world.now + choices.span((Duration::ZERO, MINUTE * 2));

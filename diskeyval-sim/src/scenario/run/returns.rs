@@ -1,4 +1,4 @@
-//! O1 to O6: data comes back from the past, at three fixed members. A node that has forgotten its
+//! O1 to O7: data comes back from the past, at three fixed members. A node that has forgotten its
 //! promises keeps none of the reference models, so these runs check what callers see.
 
 use core::time::Duration;
@@ -27,6 +27,7 @@ pub(super) fn run(world: &mut World<'_>, case: Return) -> Result<(), Violation> 
         Return::Restore => restores::one_cluster_serves(world, choices),
         Return::Locks => restores::no_lock_is_given_away(world, choices),
         Return::Loss => restores::tokens_rise_and_nobody_follows(world, choices),
+        Return::SoleVoter => old_copies::copy_is_of_a_sole_voter(world, choices),
         Return::Observers => unreachable!("a plan that was checked has discovery for it"),
     }
 }

@@ -11,10 +11,11 @@ use crate::schedule::plan::{Plan, Setting};
 use crate::schedule::steps::VOTERS;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
-    use Return::{LateVoter, Locks, Loss, Observers, OldCopy, Restore};
+    use Return::{LateVoter, Locks, Loss, Observers, OldCopy, Restore, SoleVoter};
     let case = match choices.chance(1, 16) {
         true => Observers,
-        false => *choices.pick(&[OldCopy, OldCopy, LateVoter, LateVoter, Restore, Locks, Loss]),
+        false => *choices
+            .pick(&[OldCopy, OldCopy, LateVoter, LateVoter, Restore, Locks, Loss, SoleVoter]),
     };
     let quick = |most: u64| (Duration::from_micros(most / 10), Duration::from_micros(most));
     let mut setting = Setting {

@@ -36,7 +36,8 @@ impl Handle {
         let (end, date) = (handle.deadline(), since_1970());
         let request = Request::InitFrom { backup: Box::new(backup.as_of(date)) };
         let recovery = self.withdrawn_on_drop(handle.ask(request, answered!(Recovered))).await?;
-        warn_if_ahead(&recovery, date);
+        // The first revision follows from the date after the wait for the other replicas.
+        warn_if_ahead(&recovery, since_1970());
         self.wait_for_new_cluster(end).await?;
         self.wait_for_voters(end).await.map(|()| recovery)
     }

@@ -14,8 +14,8 @@ impl<A> Store<kind::Node<A>> {
     /// for it. **A program that calls it at each start serves an empty cluster after such a loss**,
     /// as with [`Config::bootstrap`](diskeyval_proto::Config::bootstrap).
     ///
-    /// The first revision follows from the time of day, so fencing tokens keep rising through such a
-    /// loss. Running clients and observers do not follow an empty cluster.
+    /// The first revision follows from the time of day, so fencing tokens keep rising through such
+    /// a loss. Running clients and observers do not follow an empty cluster.
     ///
     /// All fixed members must run, or with discovery as many replicas as there shall be voters, and
     /// all that the name lists. The call waits for that for 60 s, unless

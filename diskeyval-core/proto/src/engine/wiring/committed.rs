@@ -212,6 +212,10 @@ impl Engine {
     /// Passes the applied membership on to the other parts, and records whether it admits this
     /// node.
     pub(in crate::engine) fn on_members_applied(&mut self) {
+        if self.transport.lookout().is_some() {
+            // The lookout calls this at its end.
+            return;
+        }
         // An observer that becomes a member sees no change of term or leader, so it has to begin
         // judging the leader here.
         self.slow_leaders.on_leader_known(parts!(self));

@@ -187,11 +187,9 @@ impl Engine {
         self.admission.is_reset = is_reset;
         self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
         self.accept_connections(incarnation);
-        if !self.begin_lookout_if_new(&opener.next_incarnation.settings) {
-            // The members in the snapshot count as applied: they tell whether this node is
-            // admitted.
-            self.on_members_applied();
-        }
+        self.begin_lookout_if_needed(&opener.next_incarnation.settings);
+        // The members in the snapshot count as applied: they tell whether this node is admitted.
+        self.on_members_applied();
         self.start_timers();
     }
 

@@ -1,50 +1,75 @@
-//! Keeps a restored or recovered directory from serving until it has looked for other clusters
-//! (`fleet/lookout.rs`). Meanwhile the node does not count as admitted.
+//! Keeps a sole voter from serving until it has looked around (`fleet/lookout.rs`). Meanwhile the
+//! node does not count as admitted.
 
 use crate::config::{SILENT_GRACE_FACTOR, Settings};
 use crate::engine::Engine;
+use crate::fleet::lookout::{Lookout, Purpose};
 use crate::io::{Effect, Event};
+use crate::mutants::{Mutant, is};
+use crate::raft::FRESH_WAIT_TIMEOUTS;
 use crate::types::{Configuration, is_leap};
 
 impl Engine {
-    /// Begins the lookout if the directory that was just opened needs one. Returns whether it has.
-    pub(super) fn begin_lookout_if_new(&mut self, settings: &Settings) -> bool {
+    /// Begins the lookout if the directory that was just opened needs one.
+    pub(super) fn begin_lookout_if_needed(&mut self, settings: &Settings) {
+        let has_learners = self.transport.peers().next().is_some();
+        let has_others = has_learners
+            || settings.joins
+            || !settings.peers.is_empty()
+            || settings.discovery.is_some();
+        // A running node that recovers has just seen that there is no leader.
+        if !has_others || !self.raft.is_sole_voter() || self.recovery.is_under_way() {
+            return;
+        }
+        let wait = settings.election_timeout * FRESH_WAIT_TIMEOUTS;
+        let is_one_address = settings.discovery.is_some() && self.autopilot.is_one_address;
+        let (purpose, grace) = if self.is_new_cluster() {
+            // As for a bootstrap, a name takes time to list all replicas.
+            let factor = if settings.discovery.is_some() { SILENT_GRACE_FACTOR } else { 1 };
+            (Purpose::NewCluster, settings.founding_grace * factor)
+        } else if is(Mutant::SoleVoterDoesNotLook) {
+            return;
+        } else {
+            // The voters that its options expect get as long to start as any missing voter.
+            let expects_more = !settings.peers.is_empty()
+                || settings.discovery.as_ref().is_some_and(|discovery| discovery.voters > 1);
+            (Purpose::Restart { asks_until: self.now + wait }, wait * u32::from(expects_more))
+        };
+        let until = if is_one_address { self.now } else { self.now + grace };
+        self.transport.begin_lookout(Lookout::new(purpose, until, wait * 3));
+        self.raft.hold_elections(true);
+    }
+
+    /// Returns `true` if the directory was restored or recovered, and its node has never served.
+    ///
+    /// Such a log begins with a snapshot that names this node alone, and has no entry of a later
+    /// term. So directories of any release are known without a mark.
+    fn is_new_cluster(&self) -> bool {
         let Configuration::Seats(entry, members) = self.raft.configuration() else { return false };
-        // Such a log begins with a snapshot that names this node alone, and has no entry of a later
-        // term until the node has served. So directories of any release are known without a mark.
         let log = self.raft.log();
-        let is_new = entry == log.base()
+        entry == log.base()
             && log.last().term == entry.term
-            && members.members().all(|seat| seat.id == self.own.id)
             && log.genesis().is_some_and(|genesis| {
                 genesis.members == *members
                     && is_leap(entry.index.0)
                     && !genesis.cluster.is_tagged()
-            });
-        let has_others =
-            !settings.peers.is_empty() || settings.joins || settings.discovery.is_some();
-        // A running node that recovers has just seen that there is no leader.
-        if !is_new || !has_others || self.recovery.is_under_way() {
-            return false;
-        }
-        // As for a bootstrap, a name takes time to list all replicas.
-        let factor = match settings.discovery {
-            Some(_) if self.autopilot.is_one_address => 0,
-            Some(_) => SILENT_GRACE_FACTOR,
-            None => 1,
-        };
-        self.transport.begin_lookout(settings.founding_grace * factor);
-        self.raft.hold_elections(true);
-        true
+            })
     }
 
     /// Reports a new obstacle, and lets the node serve once there is none.
     pub(super) fn continue_lookout(&mut self) {
-        if self.transport.end_lookout_if_clear() {
-            self.on_members_applied();
-            self.raft.hold_elections(false);
-        } else if let Some(why) = self.transport.take_news_of_lookout() {
-            self.effects.push_back(Effect::Event(Event::Obstacle { why }));
+        if self.transport.lookout().is_none() {
+            return;
         }
+        // Once a leader has sent the later members, the ordinary rules hold again.
+        if self.raft.is_sole_voter() && !self.transport.is_lookout_clear() {
+            let news = self.transport.take_news_of_lookout();
+            self.effects.extend(news.map(|why| Effect::Event(Event::Obstacle { why })));
+            return;
+        }
+        self.transport.end_lookout();
+        self.on_members_applied();
+
+        self.raft.hold_elections(false);
     }
 }

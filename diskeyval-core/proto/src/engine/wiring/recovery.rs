@@ -24,15 +24,15 @@ use crate::engine::Engine;
 use crate::engine::own::{Own, Phase};
 use crate::engine::parts::parts;
 use crate::io::{Answer, DiskDone, DiskError, Recovery as Report, Request};
-use crate::kv::{Backup, Beginning, LOCK_WAIT, Machine, Snapshot};
+use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::offline::{NoRecovery, Recoverer};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::Opening;
 use crate::types::{
-    Asker, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant,
-    OpId, Refusal, Seat, StorageFault, StorageKind, Term, Timer,
+    Asker, Beginning, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index,
+    Instant, LOCK_WAIT, OpId, Refusal, Seat, StorageFault, StorageKind, Term, Timer,
 };
 
 /// The recovery in progress, if any.
@@ -242,7 +242,8 @@ impl Engine {
     #[cold]
     pub(super) fn found_empty_cluster(&mut self, voters: Vec<Seat>) {
         let cluster = next_cluster(&self.own, &self.raft).tagged();
-        let empty = Snapshot::empty(cluster, self.settings.storage, voters, self.recovery.date);
+        let beginning = Beginning { cluster, date: self.recovery.date, lock_wait: Duration::ZERO };
+        let empty = Snapshot::empty(self.settings.storage, voters, beginning);
         let Some(snapshot) = empty else { return };
         #[cfg(any(test, feature = "inspect"))]
         {

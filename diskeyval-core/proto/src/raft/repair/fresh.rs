@@ -15,7 +15,8 @@
 //!    loads its data prolongs the wait.
 //! 4. Before the node then takes part in an election, it raises its term by a random leap. Writes
 //!    that only an absent voter has are lost, but no term gets a second leader. So that voter finds
-//!    the conflict when it returns, and halts.
+//!    the conflict when it returns, and halts. A sole voter has nobody to hear, so it
+//!    always leaps.
 //!
 //! A leadership transfer does not wait, since the successor has the whole log of a living leader.
 
@@ -28,7 +29,7 @@ use crate::small::SmallMap;
 use crate::types::{Configuration, EntryId, Index, Instant, NodeId, Term};
 
 /// The wait of rule 3, in election timeouts.
-const WAIT_TIMEOUTS: u32 = 10;
+pub(crate) const WAIT_TIMEOUTS: u32 = 10;
 /// A voter that loads its data says so at each dial, and dials are at most a second apart.
 const MIN_PROLONGATION: Duration = Duration::from_secs(2);
 /// The longest wait for such a voter. With the election after it, that is 30 s.

@@ -69,7 +69,7 @@ impl fmt::Display for Fault {
             Fault::CommittedOverwritten { at } => {
                 write!(
                     f,
-                    "the cluster lacks entry {at}, which this node has as committed: another \
+                    "the cluster lacks entry {at}, which this node has as committed: a \
                      member was started from an old copy of its directory, so acknowledged writes \
                      may be only here. To save them, copy this directory, run `diskeyval recover` \
                      on the copy, start that without peers, and `export` its keys. Then move this \

@@ -17,17 +17,20 @@ pub enum Return {
     Loss,
     /// A backup is restored while observers of the former cluster run.
     Observers,
+    /// A voter starts from a copy of the time when it was the only one.
+    SoleVoter,
 }
 
 impl Return {
     /// All cases, with their names in schedules.
-    pub(crate) const ALL: [(Return, &'static str); 6] = [
+    pub(crate) const ALL: [(Return, &'static str); 7] = [
         (Return::OldCopy, "old-copy"),
         (Return::LateVoter, "late-voter"),
         (Return::Restore, "restore"),
         (Return::Locks, "locks"),
         (Return::Loss, "loss"),
         (Return::Observers, "observers"),
+        (Return::SoleVoter, "sole-voter"),
     ];
 }
 
