@@ -510,6 +510,7 @@ mutants! {
     FreshWaitsFromItsStart, "fresh-waits-from-its-start", "O1", "A restarted voter counts its wait from its own start, and not from the majority.";
     NoTermLeap, "no-term-leap", "O2", "A restarted voter that has not heard all others votes in the next term.";
     CommitNotStored, "commit-not-stored", "O2", "A restarted node drops entries that it knew to be committed.";
+    LateVoterGetsNoTime, "late-voter-gets-no-time", "O1", "The wait of a restarted voter ends although a voter has just connected.";
     FreshWaitsForEver, "fresh-waits-for-ever", "O3", "A restarted voter waits for a dead one without a limit.";
     SoleVoterDoesNotLook, "sole-voter-does-not-look", "O7", "A restarted sole voter serves beside later members.";
     SoleVoterDoesNotLeap, "sole-voter-does-not-leap", "O7", "A restarted sole voter leads a term that later members have used.";

@@ -111,11 +111,11 @@ impl Lookout {
         now: Instant,
         has_asked_all: bool,
         is_listed: impl Fn(&Address) -> bool,
+        is_linked: impl Fn(&NodeId) -> bool,
     ) -> bool {
         self.rivals.retain(|rival| {
             // A member of this cluster keeps its link, and does not call again.
-            let is_calling = now.since(rival.seen_at) < CALLER_COUNTS_FOR
-                || rival.rivalry == Rivalry::LaterMembers;
+            let is_calling = now.since(rival.seen_at) < CALLER_COUNTS_FOR || is_linked(&rival.id);
             if !is_calling && is(Mutant::RivalIsForgotten) {
                 return false;
             }
@@ -192,7 +192,8 @@ mod tests {
 
     #[test]
     fn a_restarted_node_serves_once_it_has_asked_all_or_has_given_up() {
-        let is_clear = |(now, has_asked)| after_a_restart().is_clear(at(now), has_asked, |_| true);
+        let is_clear =
+            |(now, has_asked)| after_a_restart().is_clear(at(now), has_asked, |_| true, |_| false);
         assert_eq!([(0, true), (2, false), (3, false)].map(is_clear), [true, false, true]);
     }
 
@@ -203,7 +204,7 @@ mod tests {
             let new = Lookout::new(Purpose::NewCluster, at(0), SECOND);
             let are_clear = [new, after_a_restart()].map(|mut lookout| {
                 lookout.note(&id("n2"), None, Some(rivalry), at(0));
-                lookout.is_clear(at(5), true, |_| true)
+                lookout.is_clear(at(5), true, |_| true, |_| false)
             });
             assert_eq!(are_clear, [false, rivalry == other]);
         }
@@ -214,6 +215,9 @@ mod tests {
         let mut lookout = after_a_restart();
         lookout.note_later_entry(at(1));
         lookout.note_later_entry(at(8));
-        assert_eq!([9, 10].map(|now| lookout.is_clear(at(now), true, |_| true)), [false, true]);
+        assert_eq!(
+            [9, 10].map(|now| lookout.is_clear(at(now), true, |_| true, |_| false)),
+            [false, true]
+        );
     }
 }

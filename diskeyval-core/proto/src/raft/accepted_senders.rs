@@ -3,7 +3,7 @@
 
 use super::common::Common;
 use crate::mutants::mutate;
-use crate::types::{Configuration, EntryId, Incarnation, Instant, NodeId};
+use crate::types::{Configuration, EntryId, Fault, Incarnation, Instant, NodeId};
 
 impl Common {
     /// Returns `true` if a leader had contact with this node within an election timeout. That
@@ -50,14 +50,18 @@ impl Common {
             || (is_newer && !self.has_living_leader())
     }
 
-    /// Returns `true` if a leader with this configuration shows that this node, a sole voter, runs
-    /// from an old copy: no other node can be elected without its vote. The node then follows that
-    /// leader, finds the conflict, and halts.
+    /// Halts a sole voter if a leader of a later term has later members. That shows that this node
+    /// runs from an old copy, since no other node can be elected without its vote. It does not
+    /// follow that leader, whose claim it cannot check. Any node certificate is enough for the
+    /// claim, so it counts only from a node that the options name.
     #[cold]
-    pub(super) fn is_outgrown_by(&self, leader_configuration: EntryId) -> bool {
+    pub(super) fn halt_if_outgrown(&mut self, from: &NodeId, leader_configuration: EntryId) {
+        let is_credible = self.known.listed.iter().any(|(id, _)| id == from);
         let own = self.configuration().entry();
         let is_outgrown = self.is_sole_voter() && leader_configuration.index > own.index;
         mutate!(is_outgrown, SoleVoterStaysLeader => false);
-        is_outgrown
+        if is_outgrown && is_credible && self.leader.as_ref() == Some(&self.id) {
+            self.fault.get_or_insert(Fault::CommittedOverwritten { at: self.commit() });
+        }
     }
 }

@@ -135,7 +135,7 @@ pub(super) struct ElectionState {
     /// Set when the timer expires on a node that has links but may not start an election. Only the
     /// status reads it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
-    /// Set while a restored node looks for other clusters (`fleet/lookout.rs`).
+    /// Set while a sole voter looks around (`fleet/lookout.rs`).
     pub(super) is_held: bool,
 }
 

@@ -51,10 +51,8 @@ pub(super) fn check_leader_message(
         LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
     let is_our_leader = term == common.term() && common.leader.as_ref() == Some(from);
-    if !is_our_leader
-        && !common.accepts_from(from, incarnation, sender_configuration)
-        && !common.is_outgrown_by(sender_configuration)
-    {
+    if !is_our_leader && !common.accepts_from(from, incarnation, sender_configuration) {
+        common.halt_if_outgrown(from, sender_configuration);
         return Ok(Acceptance::Ignore);
     }
     if term == common.term() && common.leader.as_ref().is_some_and(|leader| leader != from) {

@@ -31,7 +31,7 @@ impl Raft {
     /// Handles a new link to a member.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.set_peer_incarnation(peer, incarnation);
-        self.common.count_fresh_wait();
+        self.common.note_link_while_fresh(peer);
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a snapshot transfer comes seconds after the link to its receiver.
         if self.configuration().has_learners()

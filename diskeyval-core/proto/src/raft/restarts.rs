@@ -17,7 +17,18 @@ impl Common {
         let is_linked = |id: &NodeId| *id == self.id || self.peers.links.contains_key(id);
         let has_majority = self.configuration().is_majority(is_linked);
         let has_leader = self.has_living_leader();
-        self.fresh.iter_mut().for_each(|fresh| fresh.count(self.now, has_leader, has_majority));
+        if let Some(fresh) = &mut self.fresh {
+            fresh.count(self.now, has_leader, has_majority);
+            fresh.forget_unlinked(|id| self.peers.links.contains_key(id));
+        }
+    }
+
+    /// Counts the wait of a fresh node, which has a new link.
+    pub(super) fn note_link_while_fresh(&mut self, peer: &NodeId) {
+        self.count_fresh_wait();
+        if self.fresh.is_some() && self.configuration().names().any(|voter| voter == peer) {
+            self.fresh.iter_mut().for_each(|fresh| fresh.on_voter_linked(peer));
+        }
     }
 
     fn has_heard_voters(&self) -> bool {
@@ -33,6 +44,7 @@ impl Common {
 
     /// Notes a vote request, and decides about it.
     pub(super) fn screen_while_fresh(&mut self, from: &NodeId, request: &VoteRequest) -> Verdict {
+        self.count_fresh_wait();
         let had_heard = self.has_heard_voters();
         let Some(mut fresh) = self.fresh.take() else { return Verdict::Proceed };
         fresh.on_request(from, request, self.configuration());
@@ -81,7 +93,8 @@ impl Common {
     /// Returns `true` if this node has to leap before it campaigns. A sole voter hears nobody, and
     /// voters that its copy has forgotten may have led the next terms.
     pub(super) fn must_leap(&self) -> bool {
-        let is_alone = self.fresh.is_some() && self.is_sole_voter();
+        let is_alone =
+            self.fresh.as_ref().is_some_and(|fresh| !fresh.has_leaped()) && self.is_sole_voter();
         mutate!(is_alone, SoleVoterDoesNotLeap => false);
         is_alone || self.judge_while_fresh(self.term().next(), self.log.last()) == Verdict::Leap
     }
@@ -89,7 +102,10 @@ impl Common {
     /// Ends the wait of a fresh node, and returns the term to which it leaps.
     pub(super) fn end_fresh_wait(&mut self) -> Term {
         let term = self.term();
-        self.fresh.take().map_or(term, |fresh| fresh.leap(term, &mut self.prng))
+        let term = self.fresh.as_mut().map_or(term, |fresh| fresh.leap(term, &mut self.prng));
+
+        self.count_fresh_wait();
+        term
     }
 }
 

@@ -8,7 +8,7 @@ use super::dials::Dials;
 use super::wire::Hello;
 use super::{Peer, Transport};
 use crate::fleet::lookout::{Lookout, Rivalry};
-use crate::types::{Address, ClusterId, EntryId, MAX_KNOWN, NodeId};
+use crate::types::{Address, ClusterId, EntryId, MAX_KNOWN, Membership, NodeId};
 
 impl Transport {
     /// Begins to look around. Until the end, the configured peers are dialled, although the log may
@@ -71,15 +71,14 @@ impl Transport {
             |address: &Address| replicas.as_ref().is_none_or(|it| it.targets.contains_key(address));
         let has_asked_all = replicas.as_ref().is_none_or(|replicas| replicas.has_searched())
             && peers.values().all(|peer| peer.link.is_some() || peer.trouble.is_some());
-        lookout.is_clear(*now, has_asked_all, is_listed)
+        let is_linked = |id: &NodeId| peers.get(id).is_some_and(|peer| peer.link.is_some());
+        lookout.is_clear(*now, has_asked_all, is_listed, is_linked)
     }
 
-    pub(crate) fn end_lookout(&mut self) {
-        self.lookout = None;
-        // The peers that the log does not name are dropped now.
-        if let Some((by, members)) = self.members.latest.take() {
-            self.set_latest_members(by, &members);
-        }
+    /// Ends the lookout, and drops the peers that are not among the latest members.
+    pub(crate) fn end_lookout(&mut self, by: EntryId, members: &Membership) {
+        (self.lookout, self.members.latest) = (None, None);
+        self.set_latest_members(by, members);
     }
 
     /// Returns the obstacle of the lookout, if it is a new one.

@@ -160,7 +160,7 @@ Examples:
   sim hunt --seeds 0..2000
   sim hunt --seeds 5000.. --time-limit 10m    as many seeds as fit into ten minutes
   sim hunt --seeds discovery:0..500           only runs of one kind: load, programs, discovery, \
-                         pressure, stops, init or ranges
+                         pressure, stops, init, ranges or returns
 The last lines are a table of the events that the runs have reached, and a list of those that none \
                          has reached.
 Only a violation fails a hunt, unless you add --require-coverage.";

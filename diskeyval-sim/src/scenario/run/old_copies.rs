@@ -92,6 +92,8 @@ pub(super) fn good_copy_is_in_time(
         }
         _ => {
             [copy, lagging].into_iter().for_each(|node| world.start(node));
+            // At once, or in the last moment.
+            pause(world, timeout * *choices.pick(&[0, 9]) + timeout / 2)?;
             good
         }
     };

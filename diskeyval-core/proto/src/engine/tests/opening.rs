@@ -153,8 +153,9 @@ fn truncated_entries_are_gone_after_a_restart() {
         noop(2, 2),
     ];
     let engine = open(&kept).expect("a log").engine;
-    // A single-node cluster starts an election at once.
-    assert_eq!((engine.vitals().last, engine.vitals().term), (EntryId::new(2, 2), Term(3)));
+    // A single-node cluster starts an election at once, after its leap.
+    assert_eq!(engine.vitals().last, EntryId::new(2, 2));
+    assert!(engine.vitals().term > Term(2 + 1024));
     // The whole log may be truncated as well, if another bootstrap replaced it.
     let other = entry(1, 2, genesis(8, seats(&[("a", Some(1))])));
     let kept = [OWN, ballot(1, None), alone(1, 1), truncate(0), ballot(2, None), other];
@@ -174,11 +175,9 @@ fn a_restarted_node_keeps_its_identity_and_its_log() {
     let (before, status) = (first.engine.vitals(), first.engine.status());
     let mut second = open_on(settings("a", &[]), first.folder).expect("what it has kept");
     let engine = &second.engine;
-    // A single-node cluster starts an election at once.
-    assert_eq!(
-        (engine.vitals().last, engine.vitals().term),
-        (before.last, Term(before.term.0 + 1))
-    );
+    // A single-node cluster starts an election at once, after its leap.
+    assert_eq!(engine.vitals().last, before.last);
+    assert!(engine.vitals().term > Term(before.term.0 + 1024));
     assert_eq!(engine.status().incarnation, status.incarnation);
     assert_eq!(engine.status().cluster_id, status.cluster_id);
     assert_eq!(

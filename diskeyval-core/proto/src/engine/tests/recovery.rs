@@ -87,7 +87,7 @@ fn a_crash_during_recovery_leaves_the_former_or_the_new_cluster() {
         // Operations that were not performed are lost.
         let mut again = start(node.folder, 3);
         again.refuse_dials();
-        again.advance(Duration::from_secs(2));
+        again.advance(Duration::from_secs(4));
         assert_eq!(again.halted, None);
         let status = again.engine.status();
         if again.engine.is_leader() {
@@ -130,7 +130,7 @@ fn a_crash_during_recovery_leaves_the_same_damage_or_the_new_cluster() {
         let is_done = node.left > 0;
         let mut again = start(node.folder, 3);
         again.refuse_dials();
-        again.advance(Duration::from_secs(2));
+        again.advance(Duration::from_secs(4));
         assert_eq!(again.halted, None);
         if again.is_damaged() {
             damaged += 1;

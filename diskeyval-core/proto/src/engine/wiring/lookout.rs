@@ -67,7 +67,9 @@ impl Engine {
             self.effects.extend(news.map(|why| Effect::Event(Event::Obstacle { why })));
             return;
         }
-        self.transport.end_lookout();
+        if let Configuration::Seats(entry, members) = self.raft.configuration() {
+            self.transport.end_lookout(entry, members);
+        }
         self.on_members_applied();
 
         self.raft.hold_elections(false);

@@ -166,7 +166,7 @@ fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
     let mut node = Node::new(settings.with_small_segments(), core::mem::take(folder), 11);
     node.left = most;
     node.settle();
-    for _ in 0..100 {
+    for _ in 0..200 {
         if node.is_damaged() || (node.engine.is_leader() && node.engine.is_ready()) {
             break;
         }

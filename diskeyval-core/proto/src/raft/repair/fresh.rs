@@ -12,17 +12,18 @@
 //!    voter. Then it refuses candidates below anything that it has noted.
 //! 3. That ends once a majority has been linked without a leader for ten election timeouts. It has
 //!    to end: a voter may be dead, and `room.rs` elects shorter logs on purpose. A voter that still
-//!    loads its data prolongs the wait.
+//!    loads its data prolongs the wait, and one that comes late gets the time to be elected.
 //! 4. Before the node then takes part in an election, it raises its term by a random leap. Writes
 //!    that only an absent voter has are lost, but no term gets a second leader. So that voter finds
 //!    the conflict when it returns, and halts. A sole voter has nobody to hear, so it
-//!    always leaps.
+//!    always leaps. For the time of an election, the node still prefers the linked voters with the
+//!    most complete logs.
 //!
 //! A leadership transfer does not wait, since the successor has the whole log of a living leader.
 
 use core::time::Duration;
 
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::message::VoteRequest;
 use crate::small::SmallMap;
@@ -30,6 +31,8 @@ use crate::types::{Configuration, EntryId, Index, Instant, NodeId, Term};
 
 /// The wait of rule 3, in election timeouts.
 pub(crate) const WAIT_TIMEOUTS: u32 = 10;
+/// The time in which a linked voter asks for votes, and asks again, in election timeouts.
+const ELECTION_TIMEOUTS: u32 = 4;
 /// A voter that loads its data says so at each dial, and dials are at most a second apart.
 const MIN_PROLONGATION: Duration = Duration::from_secs(2);
 /// The longest wait for such a voter. With the election after it, that is 30 s.
@@ -51,6 +54,7 @@ pub(in crate::raft) struct Fresh {
     committed: Option<Index>,
     /// A candidate has a later configuration, so the voters in this node's log may all be gone.
     has_outdated_voters: bool,
+    has_leaped: bool,
     waited: Duration,
     /// Set while the wait goes on: the time up to which it is part of `waited`.
     counted_until: Option<Instant>,
@@ -64,7 +68,7 @@ pub(in crate::raft) enum Verdict {
     /// The ordinary rules decide.
     Proceed,
     Refuse,
-    /// The wait is over. The node leaps, and is no longer fresh.
+    /// The wait is over. The node leaps.
     Leap,
 }
 
@@ -75,6 +79,7 @@ impl Fresh {
             term: Term(0),
             committed: None,
             has_outdated_voters: false,
+            has_leaped: false,
             waited: Duration::ZERO,
             counted_until: None,
             limit: election_timeout * WAIT_TIMEOUTS,
@@ -93,6 +98,7 @@ impl Fresh {
         self.has_outdated_voters |= recency(request.configuration) > recency(configuration.entry());
         self.term = self.term.max(request.term);
         if configuration.names().any(|voter| voter == from) {
+            self.on_voter_linked(from);
             self.logs.insert(from.clone(), request.last);
         }
     }
@@ -103,10 +109,28 @@ impl Fresh {
         *self.committed.insert(self.committed.unwrap_or_default().max(commit))
     }
 
+    /// Leaves a voter that was not heard yet the time to be elected (rule 3).
+    pub(in crate::raft) fn on_voter_linked(&mut self, voter: &NodeId) {
+        if !self.logs.contains_key(voter) && !is(Mutant::LateVoterGetsNoTime) {
+            self.prolong(self.election_timeout * ELECTION_TIMEOUTS);
+        }
+    }
+
+    /// After the leap, only the logs of linked voters count.
+    pub(in crate::raft) fn forget_unlinked(&mut self, is_linked: impl Fn(&NodeId) -> bool) {
+        if self.has_leaped {
+            self.logs.retain(|voter, _| is_linked(voter));
+        }
+    }
+
     /// Prolongs the wait for a voter that says that it still loads its data (rule 3).
     pub(in crate::raft) fn on_voter_starting(&mut self) {
-        let more = (self.election_timeout * WAIT_TIMEOUTS).max(MIN_PROLONGATION);
-        self.limit = self.limit.max((self.waited + more).min(MAX_WAIT));
+        self.prolong((self.election_timeout * WAIT_TIMEOUTS).max(MIN_PROLONGATION));
+    }
+
+    fn prolong(&mut self, more: Duration) {
+        let most = MAX_WAIT.max(self.election_timeout * (WAIT_TIMEOUTS + ELECTION_TIMEOUTS));
+        self.limit = self.limit.max((self.waited + more).min(most));
     }
 
     /// Counts the time of the wait. It runs while the node has no leader, and an election would be
@@ -136,7 +160,8 @@ impl Fresh {
         mutate!(is_complete, FreshIgnoresNewerLog => true);
         let is_over = self.waited >= self.limit && self.counted_until.is_some();
         mutate!(is_over, FreshWaitsForEver => false);
-        if has_heard && is_complete && term >= self.term {
+        let is_fit = (has_heard || self.has_leaped) && is_complete && term >= self.term;
+        if is_fit || (is_over && self.has_leaped) {
             Verdict::Proceed
         } else if is_over {
             Verdict::Leap
@@ -152,8 +177,14 @@ impl Fresh {
         })
     }
 
+    pub(in crate::raft) fn has_leaped(&self) -> bool {
+        self.has_leaped
+    }
+
     /// Returns the term after the leap (rule 4). Other voters may know a later term than this node.
-    pub(in crate::raft) fn leap(&self, own: Term, prng: &mut Prng) -> Term {
+    pub(in crate::raft) fn leap(&mut self, own: Term, prng: &mut Prng) -> Term {
+        (self.has_leaped, self.committed) = (true, None);
+        self.limit = self.waited + self.election_timeout * ELECTION_TIMEOUTS;
         let term = Term(own.max(self.term).0 + MIN_LEAP + prng.below(MAX_LEAP - MIN_LEAP));
         mutate!(term, NoTermLeap => own);
         term
