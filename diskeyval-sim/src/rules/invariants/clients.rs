@@ -134,6 +134,14 @@ impl Clients {
         }
     }
 
+    /// Lets the log begin after an index. A former founder was lost before anything was visible,
+    /// and its first revision may have been higher, since the clocks of machines differ.
+    pub(crate) fn begin_after(&mut self, index: u64) {
+        self.store.begin_after(index);
+        self.pending.values_mut().for_each(|pending| pending.invocation.committed = 0);
+        self.outside.forget_commits();
+    }
+
     pub(crate) fn add_node(&mut self, id: &NodeId) {
         self.names.push(id.clone());
         self.unknown_outcomes.push(BTreeMap::new());

@@ -156,7 +156,7 @@ impl Clusters {
         };
         let Cluster { facts, clients, .. } = &mut self.clusters[self.of[node]];
         if facts.committed_at(base).is_none() && facts.begin_at(base, genesis.clone()) {
-            clients.store.begin_after(base.index.0 - 1);
+            clients.begin_after(base.index.0 - 1);
         }
     }
 

@@ -33,6 +33,13 @@ pub(in crate::rules::invariants) struct Pending {
     seen: u64,
 }
 
+impl Outside {
+    /// Forgets what was committed when the pending requests were sent.
+    pub(super) fn forget_commits(&mut self) {
+        self.pending.values_mut().for_each(|pending| pending.invocation.committed = 0);
+    }
+}
+
 impl Clients {
     pub(crate) fn client_asked(&mut self, client: u64, ticket: Ticket, request: &Request) {
         let (asked, invocation) = self.note_request(request);
