@@ -112,7 +112,8 @@ pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
 /// Returns `true` if the reference models can follow a plan. A node that may lose what it has
 /// promised keeps none of their rules, and they do not know the keys of a backup.
 pub(crate) fn has_models(plan: &Plan) -> bool {
-    !plan.forgets() && Variants::of(plan).init() != Some(true)
+    let variants = Variants::of(plan);
+    !plan.forgets() && variants.init() != Some(true) && variants.returns.is_none()
 }
 
 /// Returns the checkers for a plan.

@@ -7,8 +7,8 @@
 //! 1. The node asks every address that it knows. Meanwhile it starts no election, and serves
 //!    nobody.
 //! 2. A *rival* is a process with a copy of the node's directory, or a member that has applied a
-//!    later membership. For a restored directory, so is a member of another cluster, with or without
-//!    a leader. Addresses that are blank, refuse or are silent are no obstacle.
+//!    later membership. For a restored directory, so is a member of another cluster, with or
+//!    without a leader. Addresses that are blank, refuse or are silent are no obstacle.
 //! 3. A rival counts until its address answers as something else, or is no longer listed. So an
 //!    outage of the real cluster releases nothing. A rival that calls from an unknown address
 //!    counts for as long as it keeps calling.

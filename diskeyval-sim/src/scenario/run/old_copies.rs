@@ -66,7 +66,7 @@ pub(super) fn good_copy_is_in_time(
     let Voters { good, copy, lagging } = prepare(world, choices)?;
     world.take_down(good, false);
     let timeout = world.setting.election_timeout;
-    let (briefly, long) = ((Duration::ZERO, timeout * 5), (SECOND * 4, SECOND * 20));
+    let (briefly, long) = ((Duration::ZERO, timeout * 9), (SECOND * 4, SECOND * 20));
     let last = match choices.below(4) {
         0 => {
             // Whichever starts first, it may be much earlier.
@@ -166,7 +166,11 @@ pub(super) fn copy_is_of_a_sole_voter(
     world.start(0);
     set(world, 0, "before", "yes")?;
     if choices.chance(2, 3) {
+        // The cluster grows in the next term, which the copy would take, too.
+        world.take_down(0, false);
         world.copy_directory(0);
+        world.start(0);
+        set(world, 0, "before", "yes")?;
     }
     ALL.into_iter().for_each(|node| world.start(node));
     let members = Vec::from_iter(ALL.map(|node| world.member(&id(node), true)));
@@ -190,6 +194,9 @@ pub(super) fn copy_is_of_a_sole_voter(
     world.start(0);
     if are_others_late {
         set(world, 0, "after", "yes")?;
+        if choices.chance(1, 2) {
+            world.take_down(0, false);
+        }
     }
     ALL.into_iter().for_each(|node| world.start(node));
     if are_others_late {

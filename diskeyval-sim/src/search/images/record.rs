@@ -191,7 +191,7 @@ impl Trio<Recorder> {
             // Corrupted files are quarantined, except for the superblock, whose slots are both
             // rewritten.
             trio.nodes[0].directory.content(file).is_none_or(|content| {
-                let mut slots = content.chunks(4096).zip(rotten.chunks(4096));
+                let mut slots = content.chunks(4096).zip(rotten.chunks(4096)).take(2);
                 file == FileName::Superblock && slots.all(|(now, then)| now != then)
             })
         });
