@@ -201,12 +201,15 @@ pub(super) fn copy_is_of_a_sole_voter(
     ALL.into_iter().for_each(|node| world.start(node));
     if are_others_late {
         pause(world, AMPLE * 2)?;
-        let mut found = Vec::new();
-        for node in ALL {
-            found.extend(has(world, node, KEY)?);
-        }
-        if found.contains(&true) == found.contains(&false) {
-            return Err(Violation::new("O7", format!("the nodes that serve find {found:?}")));
+        for key in [KEY, "after"] {
+            let mut found = Vec::new();
+            for node in ALL {
+                found.extend(has(world, node, key)?);
+            }
+            if found.contains(&true) == found.contains(&false) {
+                let what = format!("the nodes that serve have {key}: {found:?}");
+                return Err(Violation::new("O7", what));
+            }
         }
     } else {
         if has(world, 0, KEY)? == Some(false) {
