@@ -1,6 +1,8 @@
-# Three replicas on one machine: docker compose up --detach Then start the cluster, once: docker
-# compose exec node1 diskeyval ctl --data /data init Redis clients connect to 127.0.0.1:6381, 6382
-# or 6383. Their password: docker compose exec node1 cat /certs/password
+# Three replicas on one machine. Start them, and then the cluster, once:
+#   docker compose up --detach
+#   docker compose exec node1 diskeyval ctl --data /data init
+# Redis clients connect to 127.0.0.1:6381, 6382 or 6383. Their password:
+#   docker compose exec node1 cat /certs/password
 name: diskeyval
 
 x-replica: &replica

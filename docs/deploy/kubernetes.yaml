@@ -1,5 +1,5 @@
-# After the first `apply`, start the cluster once, by hand: kubectl exec diskeyval-0 -- diskeyval
-# ctl --data /data init
+# After the first `apply`, start the cluster once, by hand:
+#   kubectl exec diskeyval-0 -- diskeyval ctl --data /data init
 #
 # The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1

@@ -1,5 +1,5 @@
-# The model service. In a clone, after the image `diskeyval`: docker build --file
-# docs/deploy/shop.Dockerfile --tag shop .
+# The model service. In a clone, after the image `diskeyval`:
+#   docker build --file docs/deploy/shop.Dockerfile --tag shop .
 ARG RUST_IMAGE=rust:1.100-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 ARG COMMAND_IMAGE=diskeyval
