@@ -323,10 +323,7 @@ fn w4_a_damaged_file_keeps_its_node_out_and_is_named() {
         node.set(&format!("k{number}"), &"v".repeat(1000));
     }
     let told = looked_into("dump", &data, 0);
-    assert!(
-        told.contains("a node is at work") && told.contains("superblock: 8192 bytes"),
-        "{told}"
-    );
+    assert!(told.contains("a node is at work") && told.contains("slot 0: generation"), "{told}");
     node.quits();
     let told = looked_into("verify", &data, 0);
     assert!(told.contains("sound") && !told.contains("at work"), "{told}");
