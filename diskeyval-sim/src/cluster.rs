@@ -15,6 +15,7 @@ mod guests;
 mod handovers;
 mod healing;
 mod inits;
+mod inject;
 mod load;
 mod members;
 mod node;
@@ -46,12 +47,13 @@ use crate::env::network::{Links, Network};
 use crate::env::queue::Queue;
 use crate::rules::conduct::{Checked, Conduct};
 use crate::schedule::choice::Choices;
+use crate::schedule::plan::Step;
 use crate::schedule::plan::{Plan, Setting};
-use crate::schedule::steps::{Step, Variants};
+use crate::schedule::variants::{Variants, active_steps};
 use crate::trace::coverage::Coverage;
 use crate::trace::notes::{Note, What};
 use crate::trace::observe::{Checker, Time, Violation};
-use crate::workload::program::Wish;
+use crate::workload::program::Instruction;
 use crate::workload::tasks::Conditions;
 use aims::Aim;
 use byzantine::ByzantinePeer;
@@ -117,7 +119,7 @@ pub(crate) struct State<G: ?Sized> {
     // The requests.
     /// The program is done: its timers no longer fire, and its requests are dropped.
     program_has_ended: bool,
-    wishes: Unhashed<Vec<Wish>>,
+    instructions: Unhashed<Vec<Instruction>>,
     next_ticket: u64,
     /// The requests that the run itself has sent, with their answers.
     own_answers: BTreeMap<Ticket, Option<Answer>>,
@@ -141,7 +143,7 @@ impl<G: Guests> State<G> {
     /// Creates a world in which nothing has happened yet. The plan was checked.
     pub(crate) fn new(plan: &Plan, mut guests: G) -> State<G> {
         let Setting { delay, torn, buffer, election_timeout, .. } = plan.setting;
-        let (variants, steps) = (Variants::of(plan), Step::all_of(plan));
+        let (variants, steps) = (Variants::of(plan), Vec::from_iter(active_steps(plan).cloned()));
         State {
             conduct: Conduct::new(election_timeout, options::handover(&variants)),
             setting: Unhashed(plan.setting.clone()),
@@ -163,14 +165,14 @@ impl<G: Guests> State<G> {
             disturbed_until: Unhashed::default(),
             aims: Vec::new(),
             conditions: Conditions {
-                seed: plan.setting.noise,
+                seed: plan.setting.seed(),
                 has_even_clocks: plan.has_even_clocks(),
                 ..Conditions::default()
             },
             asked_for: Vec::new(),
             has_forgotten: false,
             program_has_ended: false,
-            wishes: Unhashed::default(),
+            instructions: Unhashed::default(),
             next_ticket: 0,
             own_answers: BTreeMap::new(),
             violation: None,

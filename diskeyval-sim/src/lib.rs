@@ -6,6 +6,8 @@
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
+// The modules that users compile have some functions that only the gated ones call.
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
 
 // Each folder uses only those above it.
 #[cfg(feature = "testing")]
@@ -63,7 +65,7 @@ pub mod draw {
 }
 
 /// Runs a plan: a fault phase, then a recovery phase in which a majority must make progress.
-#[cfg(feature = "testing")]
+#[cfg(feature = "simulator")]
 pub mod run {
     pub use crate::scenario::run::{Ran, Wanted, run, run_watched};
 }
@@ -75,7 +77,7 @@ pub mod internal {
     #[cfg(feature = "testing")]
     pub use diskeyval_timeline::{self as timeline, notes, picture};
 
-    #[cfg(feature = "testing")]
+    #[cfg(feature = "simulator")]
     pub use crate::{
         rules::invariants,
         scenario::{costs, recordings, run},

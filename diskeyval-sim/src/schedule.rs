@@ -7,7 +7,8 @@ pub(crate) mod events;
 pub mod faults;
 pub mod plan;
 pub(crate) mod pressure;
-pub(crate) mod steps;
+pub(crate) mod targets;
+pub(crate) mod variants;
 
 /// The numbers of the clients that are replicas of a service. They have the defaults of production:
 /// one name, no instance, and sessions of a minute.

@@ -13,9 +13,6 @@
 //! In production, set `DISKEYVAL_DISCOVER`, `DISKEYVAL_SECRET_FILE` and `DISKEYVAL_DATA` instead,
 //! and `HTTP=0.0.0.0:3000`. Let the platform restart a replica whose `/live` does not answer.
 
-// `docs/simulated/clippy.toml` names what would keep a seed of the simulator from repeating.
-#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
-
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -23,7 +20,9 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header::AUTHORIZATION};
 use axum::response::{IntoResponse, Response};
 use axum::{Router, routing::get, routing::post};
-use diskeyval_smol::{Added, Config, Error, Expect, KeyRange, Lock, Mirror, Node, Op, Read, Typed};
+use diskeyval_smol::{
+    Added, Config, Error, Expect, KeyRange, Lock, Mirror, Node, Op, Read, Refusal, Typed,
+};
 use serde::{Deserialize, Serialize};
 use tokio::{net::TcpListener, time};
 
@@ -194,9 +193,11 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         tracing::info!(%error, "a request has failed");
         match error {
-            Error::Refused(_) => {
+            // If this node has stopped, another replica can serve.
+            Error::Refused(ref why) if error.is_retryable() || *why == Refusal::Stopped => {
                 Failure(StatusCode::SERVICE_UNAVAILABLE, "nothing was changed: try again")
             }
+            Error::Refused(_) => Failure(StatusCode::INTERNAL_SERVER_ERROR, "nothing was changed"),
             // Not 503, which clients and proxies may repeat by themselves.
             Error::Unknown(_) => {
                 Failure(StatusCode::INTERNAL_SERVER_ERROR, "it is not known whether this was done")

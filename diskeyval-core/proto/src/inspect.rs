@@ -58,7 +58,7 @@ pub struct Belief<'e> {
 
 /// What a leader has told a linked follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Told<'e> {
+pub struct Notice<'e> {
     /// The follower.
     pub peer: &'e NodeId,
     /// The highest commit index that was sent to it.

@@ -47,6 +47,7 @@ const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
         &["serde", "serde_json"],
         "it judges the histories of any store, so an edit of the engine leaves it alone",
     ),
+    ("diskeyval-sim/interpose", &["libc"], "it has the only unsafe code, so it stays small"),
     (
         "diskeyval-sim/processes",
         &["diskeyval-core", "rustix", "serde", "serde_json"],

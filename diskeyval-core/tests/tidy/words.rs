@@ -199,7 +199,8 @@ const ABSENT: &[Absent] = &[
     Absent {
         within: SIM_AND_SUITE,
         // This uses hash tables with a fixed hasher, whose order means nothing.
-        but: &["diskeyval-sim/checker/src/linear/search.rs"],
+        // The other one tests that their order repeats.
+        but: &["diskeyval-sim/checker/src/linear/search.rs", "diskeyval-sim/interpose/tests/"],
         words: &["HashMap", "HashSet", "RandomState", "DefaultHasher"],
         why: "an order that differs from run to run would make replays differ",
     },

@@ -251,7 +251,7 @@ struct Fields {
     returned: Option<u64>,
     outcome: Option<String>,
     #[serde(default, deserialize_with = "present")]
-    result: Option<Told>,
+    result: Option<ResultField>,
     revision: Option<u64>,
     node: Option<String>,
     at: Option<u64>,
@@ -264,35 +264,35 @@ fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
 }
 
 /// The possible values of `result`.
-enum Told {
+enum ResultField {
     Null,
     Bool(bool),
     Text(String),
 }
 
-impl<'de> Deserialize<'de> for Told {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Told, D::Error> {
-        struct ToldVisitor;
-        impl Visitor<'_> for ToldVisitor {
-            type Value = Told;
+impl<'de> Deserialize<'de> for ResultField {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ResultField, D::Error> {
+        struct ResultFieldVisitor;
+        impl Visitor<'_> for ResultFieldVisitor {
+            type Value = ResultField;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("null, true, false or a string as the result")
             }
 
-            fn visit_unit<E: de::Error>(self) -> Result<Told, E> {
-                Ok(Told::Null)
+            fn visit_unit<E: de::Error>(self) -> Result<ResultField, E> {
+                Ok(ResultField::Null)
             }
 
-            fn visit_bool<E: de::Error>(self, told: bool) -> Result<Told, E> {
-                Ok(Told::Bool(told))
+            fn visit_bool<E: de::Error>(self, told: bool) -> Result<ResultField, E> {
+                Ok(ResultField::Bool(told))
             }
 
-            fn visit_str<E: de::Error>(self, told: &str) -> Result<Told, E> {
-                Ok(Told::Text(told.to_owned()))
+            fn visit_str<E: de::Error>(self, told: &str) -> Result<ResultField, E> {
+                Ok(ResultField::Text(told.to_owned()))
             }
         }
-        deserializer.deserialize_any(ToldVisitor)
+        deserializer.deserialize_any(ResultFieldVisitor)
     }
 }
 
@@ -379,31 +379,34 @@ impl Fields {
 /// The `outcome` and `result` of a line.
 struct Ended {
     how: String,
-    result: Option<Told>,
+    result: Option<ResultField>,
 }
 
 impl Ended {
     fn nothing(self) -> Result<Outcome<()>, String> {
-        self.told(|told| matches!(told, None | Some(Told::Null)).then_some(()), "null, for a set")
+        self.told(
+            |told| matches!(told, None | Some(ResultField::Null)).then_some(()),
+            "null, for a set",
+        )
     }
 
     fn value(self) -> Result<Outcome<Option<String>>, String> {
         let value = |told| match told {
-            Some(Told::Null) => Some(None),
-            Some(Told::Text(read)) => Some(Some(read)),
-            Some(Told::Bool(_)) | None => None,
+            Some(ResultField::Null) => Some(None),
+            Some(ResultField::Text(read)) => Some(Some(read)),
+            Some(ResultField::Bool(_)) | None => None,
         };
         self.told(value, "what the get read: a string, or null if the key was absent")
     }
 
     fn bool(self) -> Result<Outcome<bool>, String> {
-        let bool = |told| if let Some(Told::Bool(told)) = told { Some(told) } else { None };
+        let bool = |told| if let Some(ResultField::Bool(told)) = told { Some(told) } else { None };
         self.told(bool, "true or false, for a delete or cas")
     }
 
     fn told<T>(
         self,
-        answer: impl FnOnce(Option<Told>) -> Option<T>,
+        answer: impl FnOnce(Option<ResultField>) -> Option<T>,
         wanted: &str,
     ) -> Result<Outcome<T>, String> {
         match self.how.as_str() {

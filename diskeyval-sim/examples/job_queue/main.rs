@@ -34,8 +34,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let shrunk = sim.shrink(&failure.plan, careless).ok_or("it did not fail again")?;
     println!(
         "  {} of {} faults are left after {} tries:",
-        shrunk.plan.deeds.len(),
-        failure.plan.deeds.len(),
+        shrunk.plan.steps.len(),
+        failure.plan.steps.len(),
         shrunk.tried
     );
     for line in shrunk.plan.to_string().lines() {

@@ -19,11 +19,12 @@ use crate::schedule::draw::programs::{LONGEST_FAULT, add_full_quota, draw_for_pr
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::{ExtraSetting, Place};
 use crate::schedule::plan::{Ask, OUTSIDE, Plan, What};
-use crate::schedule::steps::PATIENCE;
+use crate::schedule::variants::{PATIENCE, Variants};
 use crate::search::shrink::Shrunk;
 pub use crate::trace::calls::Calls;
 use crate::trace::notes::Note;
-use crate::trace::observe::{Checker, Time, Violation};
+use crate::trace::observe::{Checker, Rule, Time, Violation};
+use crate::workload::libraries;
 use crate::workload::program::Program;
 use crate::workload::story::Story;
 use crate::workload::tasks::TOKIO_REMEDY;
@@ -207,10 +208,6 @@ const CHECKED_SEEDS: u64 = 16;
 /// The most replicas with discovery.
 const MAX_REPLICAS: usize = 40;
 
-/// A run fails if so many calls are invalid, and no write is accepted. A test of a refusal makes
-/// fewer.
-const MANY_MISTAKES: u64 = 20;
-
 /// The longest possible fault phase.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
@@ -218,6 +215,20 @@ const LONGEST: Duration = Duration::from_secs(24 * 3600);
 /// trip that leaves elections enough time.
 const LONGEST_ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 const LONGEST_ROUND_TRIP: Duration = Duration::from_millis(500);
+
+/// Checks that this build can run a plan.
+fn check(plan: &Plan) -> Result<(), String> {
+    plan.check()?;
+    let mut settings = Variants::of(plan).extras.into_iter();
+    match settings.find(|setting| !cfg!(feature = "simulator") && setting.needs_exercises()) {
+        Some(setting) => Err(format!(
+            "its line `{}` belongs to the store's own tests: remove it, or turn on the feature \
+             `simulator` of diskeyval-sim",
+            setting.name()
+        )),
+        None => Ok(()),
+    }
+}
 
 impl Builder {
     /// Sets the number of nodes, 1 to 7. With [`discovery`](Builder::discovery), there are 3 to 40.
@@ -307,9 +318,9 @@ impl Builder {
         self
     }
 
-    /// Ignores violations of these rules of the store or the program: `S11`, for example. A
-    /// violation of a rule about how soon things happen (`V1` to `V6`, `P1`) ends the run even if
-    /// it is ignored.
+    /// Ignores violations of these rules of the store or the program. For example, a test that
+    /// makes invalid calls on purpose names `P3`. A violation of a rule about how soon things
+    /// happen (`V1` to `V6`, `P1`) ends the run even if it is ignored.
     pub fn without(mut self, rules: impl IntoIterator<Item = &'static str>) -> Builder {
         self.sim.off.extend(rules);
         self
@@ -438,7 +449,7 @@ impl Sim {
         self.add_round_trips(&mut plan);
         // A program sends its requests through nodes.
         let is_asked = |ask: &Ask| self.planned_asks && ask.client < OUTSIDE;
-        plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(ask) if !is_asked(ask)));
+        plan.steps.retain(|step| !matches!(&step.what, What::Ask(ask) if !is_asked(ask)));
         plan
     }
 
@@ -448,12 +459,12 @@ impl Sim {
             // A schedule has whole microseconds.
             let time = Duration::new(time.as_secs(), time.subsec_micros() * 1000);
             settings.push(
-                ExtraSetting::RoundTrip { between: Place(one), and: Place(other), time }.deed(),
+                ExtraSetting::RoundTrip { between: Place(one), and: Place(other), time }.step(),
             );
             let advised = (time * 10).min(LONGEST_ELECTION_TIMEOUT);
             plan.setting.election_timeout = plan.setting.election_timeout.max(advised);
         }
-        plan.deeds.splice(..0, settings);
+        plan.steps.splice(..0, settings);
     }
 
     /// Runs a plan: one that was shrunk, or read from a schedule file with [`Plan::parse`]. The
@@ -475,7 +486,7 @@ impl Sim {
         program: &mut dyn Program,
         checkers: Vec<&mut dyn Checker>,
     ) -> Result<Outcome, Impossible> {
-        plan.check().map_err(Impossible::Plan)?;
+        check(plan).map_err(Impossible::Plan)?;
         Ok(self.outcome(plan.setting.noise, plan.clone(), program, checkers))
     }
 
@@ -516,11 +527,11 @@ impl Sim {
                 if failure.violation.is_some() && failure.simulated < ran.simulated {
                     first.truncate_to(&second);
                 }
-                let is_same = |it: &Violation| it.rule == "P1" && violation.rule == "P1";
+                let is_same = |it: &Violation| it.rule == Rule::P1 && violation.rule == Rule::P1;
                 failure.violation.take_if(|it| is_same(it));
                 let violation = failure.violation.get_or_insert(violation);
                 if let Some(difference) =
-                    first.difference(&second).filter(|_| violation.rule != "P2")
+                    first.difference(&second).filter(|_| violation.rule != Rule::P2)
                 {
                     violation.what += &format!("\n{difference}");
                     hunted.does_not_repeat = true;
@@ -551,7 +562,7 @@ impl Sim {
     /// has a fresh program. Returns `None` if the plan does not fail. The progress goes to the
     /// standard error stream.
     pub fn shrink<P: Program>(&self, plan: &Plan, mut fresh: impl FnMut() -> P) -> Option<Shrunk> {
-        plan.check().ok()?;
+        check(plan).ok()?;
         let first = self.ran(plan, &mut fresh(), Vec::new(), None);
         let violation = first.violation.as_ref()?;
         let sim = self.to_repeat(violation, &first.coverage.calls);
@@ -570,9 +581,8 @@ impl Sim {
             Err(impossible) => panic!("{impossible}"),
             Ok(Hunted { failure: None, .. }) => {}
             Ok(Hunted { failure: Some(failure), does_not_repeat, .. }) => {
-                // No fault causes P2 and P3, and a seed that does not repeat cannot be shrunk.
-                let is_of_faults =
-                    |it: &Violation| !["P2", "P3"].contains(&it.rule) && !does_not_repeat;
+                // No fault causes P2, and a seed that does not repeat cannot be shrunk.
+                let is_of_faults = |it: &Violation| it.rule != Rule::P2 && !does_not_repeat;
                 let Some(violation) = failure.violation.as_ref().filter(|it| is_of_faults(it))
                 else {
                     panic!("{failure}")
@@ -618,13 +628,25 @@ impl Sim {
         checkers: Vec<&mut dyn Checker>,
         notes: Option<&mut Vec<Note>>,
     ) -> Ran {
+        libraries::on_fresh_thread(plan.setting.seed(), || {
+            self.run_here(plan, program, checkers, notes)
+        })
+    }
+
+    fn run_here(
+        &self,
+        plan: &Plan,
+        program: &mut dyn Program,
+        checkers: Vec<&mut dyn Checker>,
+        notes: Option<&mut Vec<Note>>,
+    ) -> Ran {
         let plan = &mut plan.clone();
         let (awake, asleep) = self.patience;
-        plan.deeds.splice(
+        plan.steps.splice(
             ..0,
             [
-                ExtraSetting::DefaultLimits {}.deed(),
-                ExtraSetting::Patience { awake, asleep }.deed(),
+                ExtraSetting::DefaultLimits {}.step(),
+                ExtraSetting::Patience { awake, asleep }.step(),
             ],
         );
         let mut invariants = invariants(plan).without(&self.off);
@@ -641,14 +663,8 @@ impl Sim {
         }
         let mut ran = run_program(plan, program, watchers);
         ran.coverage.calls.unfinished_runs = (ran.violation.is_none() && !program.done()).into();
-        let calls = &ran.coverage.calls;
-        let is_empty = calls.accepted_writes == 0 && calls.mistakes >= MANY_MISTAKES;
         let mut violation = (ran.violation.or_else(|| program.after_run().err()))
-            .or_else(|| {
-                is_empty.then(|| {
-                    Violation::new("P3", format!("no write of the program was accepted: {calls}"))
-                })
-            })
+            .or_else(|| ran.coverage.calls.check().err())
             .filter(|violation| !self.off.contains(&violation.rule));
         if let Some(panic) =
             violation.as_mut().filter(|violation| violation.what.contains("Tokio 1.x"))

@@ -28,7 +28,7 @@ use crate::Sim;
 use crate::schedule::choice::Choices;
 use crate::schedule::draw::programs::{LONGEST_FAULT, draw_for_program};
 use crate::schedule::draw::{Wishes, draw};
-use crate::schedule::plan::{Deed, Plan, Setting};
+use crate::schedule::plan::{Plan, Setting, Step};
 use crate::search::shrink::Smaller;
 
 /// Generates plans of all kinds.
@@ -43,8 +43,8 @@ pub fn plans_with(wishes: Wishes) -> Plans {
 
 /// Generates faults and requests for some settings, ordered by time. `setting` must be possible
 /// ([`Setting::check`]).
-pub fn deeds(setting: &Setting) -> Deeds {
-    Deeds { setting: setting.clone() }
+pub fn steps(setting: &Setting) -> Steps {
+    Steps { setting: setting.clone() }
 }
 
 /// The strategy of [`plans`].
@@ -71,9 +71,9 @@ impl Default for Plans {
     }
 }
 
-/// The strategy of [`deeds`].
+/// The strategy of [`steps`].
 #[derive(Clone, Debug)]
-pub struct Deeds {
+pub struct Steps {
     setting: Setting,
 }
 
@@ -85,7 +85,7 @@ pub struct PlanTree {
 
 /// Faults and requests, and their smaller variants.
 #[derive(Clone, Debug)]
-pub struct DeedsTree {
+pub struct StepsTree {
     plans: PlanTree,
 }
 
@@ -106,17 +106,17 @@ impl Strategy for Plans {
     }
 }
 
-impl Strategy for Deeds {
-    type Tree = DeedsTree;
-    type Value = Vec<Deed>;
+impl Strategy for Steps {
+    type Tree = StepsTree;
+    type Value = Vec<Step>;
 
-    fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Deeds> {
+    fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Steps> {
         let Setting { nodes, hostile, .. } = self.setting;
         let wishes =
             Wishes { nodes: Some(nodes), hostile: Some(hostile), faults: None, whole: true };
         let PlanTree { smaller } = plans_with(wishes).new_tree(runner)?;
-        let plan = Plan { setting: self.setting.clone(), deeds: smaller.best().deeds.clone() };
-        Ok(DeedsTree { plans: PlanTree { smaller: Smaller::than(plan).in_its_setting() } })
+        let plan = Plan { setting: self.setting.clone(), steps: smaller.best().steps.clone() };
+        Ok(StepsTree { plans: PlanTree { smaller: Smaller::than(plan).in_its_setting() } })
     }
 }
 
@@ -139,11 +139,11 @@ impl ValueTree for PlanTree {
     }
 }
 
-impl ValueTree for DeedsTree {
-    type Value = Vec<Deed>;
+impl ValueTree for StepsTree {
+    type Value = Vec<Step>;
 
-    fn current(&self) -> Vec<Deed> {
-        self.plans.current().deeds
+    fn current(&self) -> Vec<Step> {
+        self.plans.current().steps
     }
 
     fn simplify(&mut self) -> bool {

@@ -13,9 +13,9 @@ use diskeyval_host::simulation::Context;
 use diskeyval_proto::internal::SmallMap;
 
 use crate::Sim;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::caught;
-use crate::workload::program::{BUDGET, Hands, Program, Wish};
+use crate::workload::program::{BUDGET, Hands, Instruction, Program};
 pub use crate::workload::tasks::has_crashed;
 use crate::workload::tasks::{Place, Processes, Sleeps, TOKIO_REMEDY};
 pub use cluster::{Cluster, JoinHandle};
@@ -98,11 +98,11 @@ impl Test {
         if !hands.conditions.has_versions
             && self.shared.asked.borrow().services.iter().any(|versions| versions.len() > 1)
         {
-            hands.wishes.push(Wish::HasVersions);
+            hands.instructions.push(Instruction::HasVersions);
         }
         let clients = core::mem::take(&mut self.shared.asked.borrow_mut().new_clients);
         for (number, access, versions) in clients {
-            hands.wishes.push(Wish::AddClient(number, access));
+            hands.instructions.push(Instruction::AddClient(number, access));
             self.clients.insert(number, (versions, 0));
             // The client exists by then.
             hands.wake_in(Duration::ZERO, number);
@@ -157,7 +157,7 @@ impl Test {
         if self.shared.test_has_run.take() || !can_wake {
             self.sleeps.ended += if_long(core::mem::take(&mut self.sleeps.present));
         }
-        hands.wishes.push(Wish::Sleeps(self.sleeps));
+        hands.instructions.push(Instruction::Sleeps(self.sleeps));
         hands.wake_in(SECOND, SLEEPS);
     }
 }
@@ -171,7 +171,7 @@ impl Drop for Test {
 
 fn not_simulated(place: Place, what: &str) -> Violation {
     Violation::new(
-        "P2",
+        Rule::P2,
         format!("a task of {place} uses {what}, so the run does not test it. {TOKIO_REMEDY}"),
     )
 }
@@ -183,7 +183,7 @@ impl Program for Test {
 
     fn check(&self) -> Result<(), Violation> {
         if let Some(panic) = cfg!(feature = "tokio").then(caught::swallowed).flatten() {
-            return Err(Violation::new("assert", panic));
+            return Err(Violation::new(Rule::Assert, panic));
         }
         self.processes.check()?;
         self.shared
@@ -216,7 +216,7 @@ impl Program for Test {
     }
 
     fn begin(&mut self, hands: &mut Hands<'_, '_>) {
-        hands.wishes.push(Wish::Sleeps(self.sleeps));
+        hands.instructions.push(Instruction::Sleeps(self.sleeps));
         self.go_on(hands);
     }
 
@@ -233,7 +233,9 @@ impl Program for Test {
             .get(Place::Node(node))
             .is_some_and(|process| process.has_running_main(hands.now))
         {
-            hands.wishes.push(Wish::Narrate(Place::Node(node), "ran no destructor".into()));
+            hands
+                .instructions
+                .push(Instruction::Narrate(Place::Node(node), "ran no destructor".into()));
         }
         self.processes.end(Place::Node(node));
         self.versions.remove(&node);
@@ -287,5 +289,25 @@ impl Program for Test {
         } else {
             text
         })
+    }
+}
+
+#[cfg(all(test, feature = "tokio", not(feature = "libraries")))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn inside_another_runtime_only_a_use_of_tokio_fails() {
+        fn failure<F: Future<Output = ()> + 'static>(body: fn(Cluster) -> F) -> Option<String> {
+            let outcome = Sim::builder().nodes(1).time(SECOND).run(&mut Test::new(body));
+            outcome.expect("possible").violation.map(|violation| violation.to_string())
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        let _entered = runtime.enter();
+        let of_timer = failure(|_| async { tokio::time::sleep(LOOK).await });
+        assert!(of_timer.is_some_and(|it| it.contains("not in a `#[tokio::test]`")));
+        let of_task = failure(|_| async { _ = tokio::spawn(async {}) });
+        assert!(of_task.is_some_and(|it| it.contains("P2")));
+        assert_eq!(failure(|cluster| async move { cluster.sleep(LOOK).await }), None);
     }
 }

@@ -11,7 +11,7 @@ use diskeyval_core::{Answer, Request, Ticket};
 
 use super::process_runs::Death;
 use super::{Time, Undo, World};
-use crate::schedule::steps::{Action, Aimed, Hit, Holdup, Injection, Step, StepKind};
+use crate::schedule::plan::{Action, Step};
 use crate::workload::tasks::{Place, changed_keys};
 
 /// So many kinds of keys are told apart. After so long without a write of its kind, a fault takes
@@ -21,6 +21,32 @@ const WAITS_FOR_KIND: Duration = Duration::from_secs(4);
 
 /// The longest of these faults, whatever a time to live is.
 const LONGEST: Duration = Duration::from_secs(600);
+
+/// A fault that waits for a step of a program.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(super) enum Aimed {
+    /// The holder of a lock or lease is held up.
+    Holder { by: Holdup, steps: u32, within: Duration },
+    /// After so many writes, the next one gets no answer.
+    Answer { writes: u32 },
+    /// The process is hit once its write to keys of a kind is committed.
+    Writer { kind: u32, hit: Hit },
+}
+
+/// What happens to a holder.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(super) enum Holdup {
+    Pause,
+    Cut,
+    Hang,
+}
+
+/// What happens to a writer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Hit {
+    Pause { calls: u32 },
+    Crash { seen: bool },
+}
 
 /// A fault that waits.
 #[derive(Clone, Hash)]
@@ -55,10 +81,7 @@ impl Aim {
 }
 
 pub(super) fn is_aimed_at_writer(step: &Step) -> bool {
-    matches!(
-        step.what,
-        StepKind::Fault(Injection { action: Action::Aimed(Aimed::Writer { .. }), .. })
-    )
+    matches!(step.action(), Some(Action::PauseWriter { .. } | Action::CrashWriter { .. }))
 }
 
 /// Returns what similar keys share: all up to their last separator or first digit, as in
@@ -69,6 +92,11 @@ fn kind_of(key: &[u8]) -> Vec<u8> {
 }
 
 impl World<'_> {
+    /// Lets a fault wait for its moment. It then lasts `beyond` what it has to outlast.
+    pub(super) fn aim(&mut self, fault: Aimed, beyond: Duration) {
+        self.aims.push(Aim { fault, since: self.now, beyond, write: None });
+    }
+
     /// A process has taken a step with a lease or lock, which it got so many steps ago.
     pub(super) fn aim_at_holder(&mut self, place: Place, ttl: Duration, step: u32) {
         let is_due = |aim: &Aim| match aim.fault {

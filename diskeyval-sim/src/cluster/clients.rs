@@ -22,10 +22,10 @@ use crate::env::clock::Clock;
 use crate::env::network::{End, Mark, Party};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::Setting;
-use crate::schedule::steps::{CLIENTS_OF_BOTH_RELEASES, Variants};
+use crate::schedule::variants::{CLIENTS_OF_BOTH_RELEASES, Variants};
 use crate::trace::notes::{What, name};
 use crate::trace::observe::ClientTurn;
-use crate::workload::procedures::ranges;
+use crate::workload::ALLOWED;
 use crate::workload::program::BUDGET;
 use crate::workload::tasks::Place;
 
@@ -85,7 +85,7 @@ pub(super) fn access(number: u64, variants: &Variants) -> Vec<ClientAccess> {
     let all = ClientAccess::to_write(&name_of(number)).expect("a good name");
     if variants.has_ranges() {
         // The run itself writes a key with the second prefix.
-        return [ranges::ALLOWED, "diskeyval-sim"].map(|prefix| all.clone().prefix(prefix)).into();
+        return [ALLOWED, "diskeyval-sim"].map(|prefix| all.clone().prefix(prefix)).into();
     }
     vec![all]
 }
@@ -113,13 +113,12 @@ fn open(
         None => settings.set_session_ttl(SESSION_TTL),
     }
     let about = NodeInfo::client(settings.name().clone());
-    let seed =
-        if setting.is_exact() { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
+    let seed = if setting.exact { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
     let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
     if number == CLIENTS_OF_BOTH_RELEASES[1] {
         engine.act_as_previous_release();
     }
-    if setting.is_exact() {
+    if setting.exact {
         // Each process prefers another node: the second of three, the last, the first.
         engine.fix_jitter(
             [500, 900, 0][usize::try_from((number + u64::from(ended) + 1) % 3).unwrap_or(0)],
@@ -478,7 +477,7 @@ impl World<'_> {
 
     fn client_answers(&mut self, client: usize, ticket: Ticket, answer: &Answer) {
         self.tell_of_client(client, || {
-            format!("answers {ticket}: {}", crate::workload::clients::tell(answer))
+            format!("answers {ticket}: {}", crate::trace::texts::describe_answer(answer))
         });
         let (now, number) = (self.now, self.clients[client].number);
         self.coverage.count_client_answer(answer);

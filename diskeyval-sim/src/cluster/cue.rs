@@ -7,7 +7,6 @@
 use core::time::Duration;
 
 use super::{Due, Time, World};
-use crate::schedule::steps::StepKind;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Cue {
@@ -79,7 +78,7 @@ impl World<'_> {
     }
 
     pub(crate) fn plans_faults(&self) -> bool {
-        self.steps.iter().any(|step| matches!(step.what, StepKind::Fault(_)))
+        self.steps.iter().any(|step| step.action().is_some())
     }
 
     /// Returns whether a fault of the plan has hit.

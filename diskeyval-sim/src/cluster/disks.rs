@@ -7,8 +7,8 @@ use diskeyval_core::{DiskDone, DiskError, DiskOp, Engine, Event, FileName, Input
 use super::process_runs::Death;
 use super::reserve::Reserve;
 use super::{Due, Undo, World};
+use crate::env::disk::Harm;
 use crate::env::disk::{Completed, describe};
-use crate::schedule::steps::Harm;
 use crate::trace::notes::{What, name};
 use crate::trace::observe::Wrong;
 

@@ -1,28 +1,22 @@
-//! Injects the faults of the plan, and ends them.
+//! Carries out the faults of processes, links and clocks, and ends all faults.
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, RaftRole, Request};
+use diskeyval_core::Request;
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::{Context, Driver};
 
-use super::aims::Aim;
-use super::load::Load;
 use super::process_runs::Death;
 use super::{Due, Time, Undo, World, options};
 use crate::env::clock::{Clock, PROPER};
 use crate::env::disk::Disk;
 use crate::env::network::Far;
-use crate::schedule::plan::Target;
-use crate::schedule::steps::{Action, Injection, StepKind, Victim};
+
 use crate::trace::notes::{What, name};
 use crate::workload::tasks::Place;
 
 /// How long a node may take to stop gracefully before its process is killed.
 pub(super) const STOP_WITHIN: Duration = Duration::from_secs(3);
-
-/// How long a snapshot may take, and the answer to a request to renew connections.
-const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
 
 /// How long a process takes to be replaced by another program.
 const SHORTLY: Duration = Duration::from_millis(20);
@@ -31,200 +25,6 @@ const SHORTLY: Duration = Duration::from_millis(20);
 const WISH_WITHIN: Duration = Duration::from_secs(2);
 
 impl World<'_> {
-    pub(super) fn take_step(&mut self, step: usize) {
-        match self.steps[step].what.clone() {
-            _ if self.phase > 0 => {}
-            StepKind::Ask(mut ask) => {
-                if self.variants.discovery.is_some() {
-                    // A client whose replica is down asks another.
-                    let places = self.places();
-                    let mut nodes = places.iter().cycle().skip(ask.node).take(places.len());
-                    let Some(node) = nodes.find(|node| self.is_up(**node)) else { return };
-                    ask.node = *node;
-                }
-                self.with_program(|program, hands| program.planned(hands, &ask));
-            }
-            StepKind::Fault(injection) => self.inject(injection),
-        }
-    }
-
-    fn resolve(&self, Victim { target, fallback }: Victim, places: &[usize]) -> usize {
-        let fallback = places[fallback % places.len()];
-        match target {
-            Target::Node(place) => places[place % places.len()],
-            Target::Leader => self.leader().map_or(fallback, |(node, _)| node),
-            Target::Candidate => {
-                let stands = |node: &usize| {
-                    let role = self.vitals(*node).map(|vitals| vitals.role);
-                    matches!(role, Some(RaftRole::PreCandidate | RaftRole::Candidate))
-                };
-                let candidate = places.iter().copied().find(stands);
-                candidate.or_else(|| self.leader().map(|(node, _)| node)).unwrap_or(fallback)
-            }
-            Target::Follower => {
-                let Some((leader, _)) = self.leader() else { return fallback };
-                let voters =
-                    self.engine(leader).and_then(Engine::members).map(|members| members.seats);
-                let votes =
-                    |node: usize| voters.iter().flatten().any(|(id, _)| *id == self.names[node]);
-                places
-                    .iter()
-                    .copied()
-                    .find(|node| *node != leader && votes(*node))
-                    .unwrap_or(fallback)
-            }
-        }
-    }
-
-    fn inject(&mut self, Injection { name: kind, action, one, other, group, lasting }: Injection) {
-        let places = self.places();
-        if places.is_empty()
-            || matches!(action, Action::OfClients(_)) && !self.has_service_clients()
-        {
-            return;
-        }
-        let (one, other) = (self.resolve(one, &places), self.resolve(other, &places));
-        let is_in_group =
-            |(place, _): &(usize, usize)| group & (1 << (place % self.setting.nodes)) != 0;
-        let group: Vec<usize> =
-            places.into_iter().enumerate().filter(is_in_group).map(|(_, node)| node).collect();
-        let is_split = |from: usize, to: usize| group.contains(&from) != group.contains(&to);
-        let has_effect = match action {
-            Action::Partition | Action::OneWay => !self.network.pairs(is_split).is_empty(),
-            Action::Bridge => !self
-                .network
-                .pairs(|from, to| from != one && to != one && is_split(from, to))
-                .is_empty(),
-            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. } => {
-                one != other
-            }
-            _ => true,
-        };
-        if has_effect {
-            self.coverage.count_fault(kind);
-        }
-        self.count_during_change(during_change(action));
-        self.see_fault();
-        if self.variants.has_callers() && !matches!(action, Action::Load { .. } | Action::Restart) {
-            self.conditions.hit.insert(one);
-        }
-        match action {
-            Action::Crash => self.die(one, Death::Crash, lasting),
-            Action::Vanish => self.die(one, Death::Vanish, lasting),
-            Action::PowerCut { keeps, later } => {
-                for node in group {
-                    keeps
-                        .into_iter()
-                        .for_each(|keeps| self.nodes[node].disk.choose_what_survives(keeps));
-                    self.die(node, Death::PowerCut, lasting + later);
-                }
-            }
-            Action::Wipe => self.wipe(one, lasting),
-            Action::Stop => self.stop(one, lasting),
-            Action::Restart => self.restart(one, lasting),
-            Action::Freeze => self.freeze(one, lasting),
-            Action::Reschedule => self.reschedule(one, lasting),
-            Action::OldProgram => self.run_old_program(one, lasting),
-
-            Action::Partition => self.block_for(is_split, lasting),
-            Action::OneWay => {
-                self.block_for(|from, to| group.contains(&from) && !group.contains(&to), lasting)
-            }
-            Action::Mute => self.block_for(|from, _| from == one, lasting),
-            Action::Deaf => self.block_for(|_, to| to == one, lasting),
-            Action::Bridge => {
-                self.block_for(|from, to| from != one && to != one && is_split(from, to), lasting)
-            }
-            Action::Isolate => self.isolate(one, lasting),
-            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. }
-                if one == other => {}
-            Action::CutLink => {
-                self.narrate(|| {
-                    format!("the connection of {} and {} breaks", name(one), name(other))
-                });
-                self.cut(one, other);
-            }
-            Action::FlappingLink => {
-                self.narrate(|| {
-                    format!("the connection of {} and {} keeps breaking", name(one), name(other))
-                });
-                (1..=8).for_each(|time| self.undo_in(lasting * time / 8, Undo::Cut(one, other)))
-            }
-            Action::Hold => self.block_for(|from, to| (from, to) == (one, other), lasting),
-            Action::SlowLink { by } => {
-                self.say(&[one, other], || {
-                    format!("the link from {} to {} gets slow", name(one), name(other))
-                });
-                self.network.set_slower(one, other, by);
-                self.undo_in(lasting, Undo::LinkSpeed(one, other));
-            }
-            Action::FarLink { delay, rate } => {
-                self.move_away(one, delay, rate);
-                self.undo_in(lasting, Undo::FarLink(one));
-            }
-            Action::Liar { kind } => self.connect_byzantine_peer(one, other, kind),
-
-            Action::SlowDisk { by } => {
-                self.say(&[one], || format!("the disk of {} gets slow", name(one)));
-                self.nodes[one].disk.set_slower(by);
-                self.undo_in(lasting, Undo::DiskSpeed(one));
-            }
-            Action::StalledDisk => self.stall_disk(one, lasting),
-            Action::FullDisk => self.fill_disk(one, lasting),
-            Action::FailedSync => self.nodes[one].disk.fail_next_sync(),
-            Action::FailedWrite => self.nodes[one].disk.fail_next_write(),
-            Action::FailedRead { is_short } => self.nodes[one].disk.fail_next_read(is_short),
-            Action::Damage { harm, crashes } => self.damage(one, harm, lasting, crashes),
-            Action::SwappedFile { crashes } => self.swap_files(one, other, lasting, crashes),
-            Action::PutBack => self.put_back(one, lasting),
-
-            Action::ClockRate { per_mille } => self.set_clock_rate(one, per_mille, lasting),
-            Action::ClockStep { millis } => self.step_clock(one, millis),
-
-            Action::LostClients => self.cut_clients(one),
-            Action::PausedClient { client } => self.pause_client(client, lasting),
-            Action::RestartedClient { client } => self.restart_client(client, lasting),
-
-            Action::Snapshot => self.ask_all(&group, &Request::Snapshot, SNAPSHOT_WITHIN),
-            Action::Renew => self.ask_all(&group, &Request::RenewLinks, SNAPSHOT_WITHIN),
-            Action::Recover { by_directory } => self.force_new_cluster(one, lasting, by_directory),
-            Action::Reshape { change, with_addresses } => {
-                self.reshape(one, other, &group, lasting, (change, with_addresses))
-            }
-            Action::Transfer { names_successor } => {
-                self.request_transfer(one, other, lasting, names_successor)
-            }
-            Action::TimeOut => self.time_out(one),
-
-            Action::Load { rate, size, keys } => {
-                self.say(&[one], || {
-                    format!("{} gets {rate} writes of {size} bytes a second", name(one))
-                });
-                self.go_on_with(Load::Writes {
-                    node: one,
-                    until: self.now + lasting,
-                    rate,
-                    size,
-                    keys,
-                });
-            }
-            Action::Burst { keys } => {
-                self.go_on_with(Load::Burst { node: one, left: keys, ttl: lasting })
-            }
-            Action::Aimed(fault) => {
-                self.aims.push(Aim { fault, since: self.now, beyond: lasting, write: None })
-            }
-            Action::SlowTasks { delay } => self.slow_down_tasks(delay, lasting),
-            Action::DropRequests => self.drop_requests(lasting),
-            Action::Terminate => self.terminate(one, lasting),
-            Action::WrongTime { seconds } => self.set_time_of_day(one, seconds, lasting),
-            Action::Deploy => self.deploy(one, lasting),
-            Action::OfClients(fault) => self.disturb_clients(fault, lasting),
-            Action::Hang => self.hang(Place::Node(one), lasting),
-            Action::Rare(rare) => _ = self.conditions.rare.insert(rare, self.end_of_fault(lasting)),
-        }
-    }
-
     pub(super) fn undo(&mut self, undo: Undo) {
         match undo {
             Undo::Restart(node) => self.start(node),
@@ -338,7 +138,7 @@ impl World<'_> {
 
     // Processes.
 
-    fn ask_all(&mut self, nodes: &[usize], request: &Request, within: Duration) {
+    pub(super) fn ask_all(&mut self, nodes: &[usize], request: &Request, within: Duration) {
         for node in nodes {
             if self.is_up(*node) {
                 self.ask(*node, request.clone(), within);
@@ -373,7 +173,7 @@ impl World<'_> {
 
     /// Restarts a node with the program of the release before, and later with the present one. In
     /// memory, that would cost its state.
-    fn run_old_program(&mut self, node: usize, lasting: Duration) {
+    pub(super) fn run_old_program(&mut self, node: usize, lasting: Duration) {
         if !self.setting.memory {
             self.nodes[node].old_until = self.now + lasting;
             self.end(node, Death::Process, SHORTLY);
@@ -383,7 +183,7 @@ impl World<'_> {
 
     /// Crashes a node and deletes its disk. If the cluster cannot spare the data, the node only
     /// crashes.
-    fn wipe(&mut self, node: usize, lasting: Duration) {
+    pub(super) fn wipe(&mut self, node: usize, lasting: Duration) {
         let unbound = self.is_unbound(node);
         if !(self.setting.doomed || unbound || self.can_lose_state(node)) {
             return self.die(node, Death::Crash, lasting);
@@ -447,7 +247,7 @@ impl World<'_> {
 
     /// Stops a node in order, as in a rollout. It is down, and the name omits it, until `lasting`
     /// is over.
-    fn restart(&mut self, node: usize, lasting: Duration) {
+    pub(super) fn restart(&mut self, node: usize, lasting: Duration) {
         if !self.is_up(node) || self.setting.memory && !self.can_lose_state(node) {
             return;
         }
@@ -504,7 +304,7 @@ impl World<'_> {
     }
 
     /// Asks a node to transfer leadership away from the current leader, if there is another node.
-    fn request_transfer(
+    pub(super) fn request_transfer(
         &mut self,
         asked: usize,
         other: usize,
@@ -525,7 +325,7 @@ impl World<'_> {
     }
 
     /// Makes the election timer of a node due, if less jitter would have.
-    fn time_out(&mut self, node: usize) {
+    pub(super) fn time_out(&mut self, node: usize) {
         let this = &mut self.nodes[node];
         let Some(Driven::Node(engine)) = this.driver.as_mut().map(Driver::engine_mut) else {
             return;
@@ -588,14 +388,16 @@ impl World<'_> {
 
     // Clocks.
 
-    fn set_clock_rate(&mut self, node: usize, rate: u64, lasting: Duration) {
+    pub(super) fn set_clock_rate(&mut self, node: usize, rate: u64, lasting: Duration) {
         self.say(&[node], || format!("the clock of {} runs at {rate} of 1000", name(node)));
         self.conduct.calm.is_delayed(node);
         self.change_clock(node, |clock, at| clock.set_rate(at, rate));
         self.undo_in(lasting, Undo::ClockRate(node));
     }
 
-    fn step_clock(&mut self, node: usize, millis: i64) {
+    pub(super) fn step_clock(&mut self, node: usize, by: Duration, is_ahead: bool) {
+        let millis =
+            i64::try_from(by.as_millis()).unwrap_or(i64::MAX) * if is_ahead { 1 } else { -1 };
         self.say(&[node], || format!("the clock of {} jumps by {millis} ms", name(node)));
         self.conduct.calm.is_delayed(node);
         self.change_clock(node, |clock, at| clock.step(at, millis * 1_000_000));
@@ -615,29 +417,4 @@ impl World<'_> {
         this.wakes_at = None;
         self.set_alarm(node);
     }
-}
-
-/// Returns the names under which a fault is counted during a bootstrap, and during a replacement.
-fn during_change(action: Action) -> [Option<&'static str>; 2] {
-    match action {
-        Action::PowerCut { .. } => {
-            ["during a founding: power cut", "during a replacement: power cut"]
-        }
-        Action::OneWay | Action::Mute => {
-            ["during a founding: one-way cut", "during a replacement: one-way cut"]
-        }
-        Action::ClockRate { .. } | Action::ClockStep { .. } => {
-            ["during a founding: clock fault", "during a replacement: clock fault"]
-        }
-        Action::SlowDisk { .. }
-        | Action::StalledDisk
-        | Action::FullDisk
-        | Action::FailedSync
-        | Action::FailedWrite
-        | Action::FailedRead { .. } => {
-            ["during a founding: disk fault", "during a replacement: disk fault"]
-        }
-        _ => return [None; 2],
-    }
-    .map(Some)
 }

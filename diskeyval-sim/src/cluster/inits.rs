@@ -7,7 +7,7 @@ use diskeyval_core::{Answer, Backup, BackupReader, Read, Request, Ticket};
 use super::World;
 use super::process_runs::Death;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 const CALL_WITHIN: Duration = Duration::from_secs(5);
 const RESTORE_WITHIN: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ impl World<'_> {
     /// Returns a backup that a node has made at a date. A failure violates the caller's `rule`.
     pub(crate) fn back_up(
         &mut self,
-        rule: &'static str,
+        rule: Rule,
         node: usize,
         date: Duration,
     ) -> Result<Backup, Violation> {
@@ -62,7 +62,7 @@ impl World<'_> {
     /// does: without connections, and the process ends before it serves.
     pub(crate) fn restore(
         &mut self,
-        rule: &'static str,
+        rule: Rule,
         node: usize,
         backup: Backup,
     ) -> Result<(), Violation> {

@@ -16,8 +16,8 @@ use diskeyval_proto::inspect::Members;
 
 use super::process_runs::Death;
 use super::{Undo, World, options};
+use crate::schedule::plan::Change;
 use crate::schedule::plan::Reshape;
-use crate::schedule::steps::Change;
 use crate::trace::notes::name;
 
 /// The longest that a change may take. It is over when the recovery phase has settled.
@@ -25,6 +25,14 @@ const CHANGE_WITHIN: Duration = Duration::from_secs(3);
 
 /// A member, and the incarnation that was admitted under its id.
 type Seat = (NodeId, Option<Incarnation>);
+
+/// What an operator asks for.
+pub(super) enum Wanted {
+    /// These nodes become the voters.
+    Voters(Vec<usize>),
+    /// A change of one member.
+    Of(Change),
+}
 
 impl World<'_> {
     /// Returns the address at which others reach a node.
@@ -56,9 +64,9 @@ impl World<'_> {
         &mut self,
         asked: usize,
         other: usize,
-        group: &[usize],
+        wanted: Wanted,
+        with_addresses: bool,
         lasting: Duration,
-        (change, with_addresses): (Change, bool),
     ) {
         let Some(reshape) = self.setting.reshape else { return };
         // A node that forced a new cluster would add the members of the old one to it.
@@ -76,16 +84,22 @@ impl World<'_> {
             let wanted = self.filled_up(wanted, reshape.least, other);
             MemberChange::Reconfigure { members: wanted.iter().map(member).collect() }
         };
-        let change = match change {
-            Change::ToGroup => {
+        let change = match wanted {
+            Wanted::Voters(group) => {
                 reconfigure(group.iter().map(|node| self.names[*node].clone()).collect())
             }
-            Change::AddLearner => MemberChange::AddLearner { member: member(&node) },
-            Change::Promote => MemberChange::Promote { node },
-            Change::Remove if voters.contains(&node) && !reshape.may_remove_voters() => return,
-            Change::Remove => MemberChange::Remove { node },
-            Change::AddVoter if voters.contains(&node) => reconfigure(voters.clone()),
-            Change::AddVoter => reconfigure(voters.iter().cloned().chain([node]).collect()),
+            Wanted::Of(Change::AddLearner) => MemberChange::AddLearner { member: member(&node) },
+            Wanted::Of(Change::Promote) => MemberChange::Promote { node },
+            Wanted::Of(Change::Remove)
+                if voters.contains(&node) && !reshape.may_remove_voters() =>
+            {
+                return;
+            }
+            Wanted::Of(Change::Remove) => MemberChange::Remove { node },
+            Wanted::Of(Change::AddVoter) if voters.contains(&node) => reconfigure(voters.clone()),
+            Wanted::Of(Change::AddVoter) => {
+                reconfigure(voters.iter().cloned().chain([node]).collect())
+            }
         };
         let wanted = requested_voters(&change, &voters);
         // A node that has not detected its damage yet would be counted as an ordinary voter.

@@ -9,7 +9,7 @@ use diskeyval_host::SettingsExt;
 use super::clients;
 use crate::schedule::plan::Setting;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::Variants;
+use crate::schedule::variants::Variants;
 use crate::trace::notes::name;
 
 /// What a process is started with.

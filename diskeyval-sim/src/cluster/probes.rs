@@ -15,7 +15,7 @@ use diskeyval_host::simulation::Admission;
 
 use super::World;
 use crate::trace::observe::Violation;
-use crate::workload::program::Wish;
+use crate::workload::program::Instruction;
 use crate::workload::tasks::Place;
 
 /// How often the timers of the calls are looked at.
@@ -89,7 +89,7 @@ impl World<'_> {
         let polled = probe.call.as_mut().poll(&mut Context::from_waker(waker));
         for (key, read, found) in context.local_reads() {
             let (ticket, request) = (self.own_ticket(), Request::Get { key, read });
-            self.wishes.push(Wish::HasRead {
+            self.instructions.push(Instruction::HasRead {
                 place,
                 ticket,
                 request,
@@ -97,7 +97,7 @@ impl World<'_> {
             });
         }
         for call in context.new_calls(|_, _, _| Admission::Send(self.own_ticket())) {
-            self.wishes.push(Wish::HasSent {
+            self.instructions.push(Instruction::HasSent {
                 place,
                 ticket: call.ticket,
                 request: call.request,

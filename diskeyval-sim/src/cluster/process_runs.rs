@@ -64,7 +64,7 @@ impl World<'_> {
         if let Some(recorders) = self.guests.recorders() {
             recorders.start(node, &settings, &seed, (now, this.clock.read(now)));
         }
-        let mut engine = match self.setting.is_exact() {
+        let mut engine = match self.setting.exact {
             true => {
                 let seed = Seed::from_u64((node as u64) << 32 | u64::from(life));
                 Engine::open_with_fixed_jitter(settings, seed, JITTERS[node % JITTERS.len()])

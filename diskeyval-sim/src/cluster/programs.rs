@@ -8,7 +8,8 @@ use diskeyval_host::simulation::{Asked, Context, Driver};
 use super::{Client, Due, Node, Undo, World};
 use crate::trace::notes::What;
 use crate::trace::observe::Time;
-use crate::workload::program::{Hands, Machines, Program, Wish};
+use crate::workload::libraries::{self, Clocks};
+use crate::workload::program::{Hands, Instruction, Machines, Program};
 use crate::workload::tasks::{Place, Sleeps, is_write};
 
 /// After this time, a timer that fired in a paused process is tried again.
@@ -29,8 +30,13 @@ impl World<'_> {
             conditions: &self.conditions,
             choices: &mut self.noise,
             next_ticket: &mut self.next_ticket,
-            wishes: &mut self.wishes,
+            instructions: &mut self.instructions,
         };
+        if cfg!(feature = "libraries") {
+            // The processes of an async test then set their own clocks.
+            let date = self.conditions.time_of_day(Place::Outside, self.now);
+            libraries::set_clocks(Clocks { monotonic: self.now.since(Time(0)), date });
+        }
         call(self.guests.program_mut(), &mut hands);
     }
 
@@ -58,24 +64,24 @@ impl World<'_> {
     }
 
     pub(crate) fn carry_out_requests(&mut self) {
-        if self.wishes.is_empty() {
+        if self.instructions.is_empty() {
             return;
         }
-        let mut wishes = core::mem::take(&mut *self.wishes);
-        for wish in wishes.drain(..) {
-            match wish {
-                Wish::Wake { after, tag } => self.schedule_in(after, Due::Program(tag)),
-                Wish::WakeNode { node, after, tag } => {
+        let mut instructions = core::mem::take(&mut *self.instructions);
+        for instruction in instructions.drain(..) {
+            match instruction {
+                Instruction::Wake { after, tag } => self.schedule_in(after, Due::Program(tag)),
+                Instruction::WakeNode { node, after, tag } => {
                     let life = self.nodes[node].life;
                     self.schedule_in(after, Due::ProgramOf { node, life, tag });
                 }
-                Wish::Say { node, text } => self.note(What::Event { node, text }),
-                Wish::AddClient(client, access) if access.is_empty() => {
+                Instruction::Say { node, text } => self.note(What::Event { node, text }),
+                Instruction::AddClient(client, access) if access.is_empty() => {
                     self.add_client(client, None)
                 }
-                Wish::AddClient(client, access) => self.add_replica_client(client, access),
-                Wish::MoveClient { client, node } => self.begin_client_at(client, node),
-                Wish::Narrate(place, what) => {
+                Instruction::AddClient(client, access) => self.add_replica_client(client, access),
+                Instruction::MoveClient { client, node } => self.begin_client_at(client, node),
+                Instruction::Narrate(place, what) => {
                     let now = self.now;
                     self.guests.story().into_iter().for_each(|story| story.note(now, place, &what));
                     self.note(match place {
@@ -83,36 +89,36 @@ impl World<'_> {
                         _ => What::Client { client: place.number(), text: what },
                     });
                 }
-                Wish::Sighted(place, sighting) => {
+                Instruction::Sighted(place, sighting) => {
                     self.check(|checker| checker.transaction_ended(&place.to_string(), &sighting));
                 }
-                Wish::Covered(name) => self.coverage.count(name),
-                Wish::Count(answer) => self.coverage.calls.count(&answer),
-                Wish::Exit { place, waits_for_node } => {
+                Instruction::Covered(name) => self.coverage.count(name),
+                Instruction::Count(answer) => self.coverage.calls.count(&answer),
+                Instruction::Exit { place, waits_for_node } => {
                     self.undo_in(Duration::ZERO, Undo::MainReturned { place, waits_for_node })
                 }
-                Wish::Sleeps(sleeps) => self.see_sleeps(sleeps),
-                Wish::Stop { node, by_main } => self.stop_by_task(node, by_main),
-                Wish::HasVersions => self.conditions.has_versions = true,
-                Wish::Holds { place, ttl, step } => {
+                Instruction::Sleeps(sleeps) => self.see_sleeps(sleeps),
+                Instruction::Stop { node, by_main } => self.stop_by_task(node, by_main),
+                Instruction::HasVersions => self.conditions.has_versions = true,
+                Instruction::Holds { place, ttl, step } => {
                     self.count_during_change([
                         None,
                         Some("during a replacement: a lock or lease is held"),
                     ]);
                     self.aim_at_holder(place, ttl, step);
                 }
-                Wish::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
+                Instruction::Dropped(Place::Node(node), ticket) if self.is_up(node) => {
                     let now = self.now;
                     self.check(|checker| checker.dropped(now, node, ticket));
                 }
-                Wish::Dropped(..) => {}
-                Wish::AskClient { client, ticket, request, budget } => {
+                Instruction::Dropped(..) => {}
+                Instruction::AskClient { client, ticket, request, budget } => {
                     self.send_request(client, Place::Client(client), ticket, &request, budget);
                 }
-                Wish::Ask { client, node, ticket, request, budget } => {
+                Instruction::Ask { client, node, ticket, request, budget } => {
                     self.send_request(client, Place::Node(node), ticket, &request, budget);
                 }
-                Wish::HasSent { place, ticket, request, budget } => {
+                Instruction::HasSent { place, ticket, request, budget } => {
                     // A node that has ended meanwhile has refused the request.
                     if let Some(driver) = self.driver(place).filter(|driver| !driver.has_ended()) {
                         driver.expect(ticket, &request);
@@ -120,15 +126,15 @@ impl World<'_> {
                         self.see_request(place, ticket, &request, budget);
                     }
                 }
-                Wish::HasRead { place, ticket, request, answer } => {
+                Instruction::HasRead { place, ticket, request, answer } => {
                     self.trace_request(place.number(), place, ticket, &request);
                     self.coverage.calls.count(&answer);
                     self.see_answer_of_handle(place, ticket, &request, &answer);
                 }
             }
         }
-        if self.wishes.is_empty() {
-            *self.wishes = wishes;
+        if self.instructions.is_empty() {
+            *self.instructions = instructions;
         }
     }
 
@@ -146,7 +152,7 @@ impl World<'_> {
 
     /// Adds to the story what the program has got in the step in which it has panicked.
     pub(crate) fn narrate_last_step(&mut self) {
-        self.wishes.retain(|wish| matches!(wish, Wish::Narrate(..)));
+        self.instructions.retain(|instruction| matches!(instruction, Instruction::Narrate(..)));
         for place in (0..self.nodes.len())
             .map(Place::Node)
             .chain(self.client_numbers().into_iter().map(Place::Client))
@@ -154,8 +160,9 @@ impl World<'_> {
             let outcomes = self
                 .driver(place)
                 .map(|it| core::mem::take(&mut it.context().system().rare_outcomes));
-            self.wishes
-                .extend(outcomes.into_iter().flatten().map(|what| Wish::Narrate(place, what)));
+            self.instructions.extend(
+                outcomes.into_iter().flatten().map(|what| Instruction::Narrate(place, what)),
+            );
         }
         self.carry_out_requests();
     }
@@ -203,7 +210,7 @@ impl World<'_> {
 
     fn trace_request(&mut self, client: u64, place: Place, ticket: Ticket, request: &Request) {
         if self.is_traced {
-            let text = crate::workload::clients::describe(request);
+            let text = crate::trace::texts::describe_request(request);
             self.note(match place {
                 Place::Node(node) => What::Ask { client, ticket: ticket.0, node, text },
                 _ => What::Client { client: place.number(), text: format!("{text} ({ticket})") },
@@ -262,7 +269,7 @@ impl World<'_> {
             self.note(What::Answer {
                 ticket: ticket.0,
                 node,
-                text: crate::workload::clients::tell(answer),
+                text: crate::trace::texts::describe_answer(answer),
             });
         }
     }
@@ -305,10 +312,15 @@ impl World<'_> {
     /// Before a turn, shows the checkers all that tasks have done with the handle of the process.
     pub(super) fn collect_calls(&mut self, place: Place) {
         self.wake_tasks(place);
-        let is_call = |wish: &Wish| {
-            matches!(wish, Wish::HasSent { .. } | Wish::HasRead { .. } | Wish::Dropped(..))
+        let is_call = |instruction: &Instruction| {
+            matches!(
+                instruction,
+                Instruction::HasSent { .. }
+                    | Instruction::HasRead { .. }
+                    | Instruction::Dropped(..)
+            )
         };
-        if self.wishes.iter().any(is_call) {
+        if self.instructions.iter().any(is_call) {
             self.carry_out_requests();
         }
     }

@@ -7,7 +7,7 @@ use diskeyval_host::simulation::Driver;
 use diskeyval_proto::inspect::Vitals;
 
 use super::{Node, World};
-use crate::workload::program::{OWN_TICKETS, Wish};
+use crate::workload::program::{Instruction, OWN_TICKETS};
 
 impl World<'_> {
     /// Returns the live leader of the highest term. One that forced a new cluster, or is of another
@@ -79,7 +79,7 @@ impl World<'_> {
     /// Sends a request of the run itself to a node.
     pub(crate) fn ask(&mut self, node: usize, request: Request, budget: Duration) -> Ticket {
         let ticket = self.own_ticket();
-        self.wishes.push(Wish::Ask { client: 0, node, ticket, request, budget });
+        self.instructions.push(Instruction::Ask { client: 0, node, ticket, request, budget });
         self.carry_out_requests();
         ticket
     }

@@ -18,7 +18,7 @@ use super::{Due, Node, Time, Undo, Unhashed, World, options};
 use crate::env::dns::{BALANCER, Dns, Listing};
 use crate::rules::conduct::OLD_PROTOCOL;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::{Discovery, MAX_MEMBERS};
+use crate::schedule::variants::{Discovery, MAX_MEMBERS};
 use crate::trace::notes::name;
 use crate::workload::program::BUDGET;
 

@@ -14,7 +14,7 @@ use super::faults::STOP_WITHIN;
 use super::services::{GRACE, RESTART};
 use super::{Due, World};
 use crate::env::network::{End, Mark};
-use crate::schedule::steps::OfClients;
+
 use crate::workload::tasks::{Place, changed_keys};
 
 /// What a replica has sent, and the network keeps back.
@@ -46,26 +46,27 @@ impl World<'_> {
         self.add_client(number, Some(name));
     }
 
-    /// Returns `true` if there is a client that a fault of [`OfClients`] can hit.
+    /// Returns `true` if there is a client that the faults of a service can hit.
     pub(super) fn has_service_clients(&self) -> bool {
         self.clients.iter().any(|client| client.takes_signals())
     }
 
-    pub(super) fn disturb_clients(&mut self, fault: OfClients, lasting: Duration) {
-        let clients =
-            (0..self.clients.len()).filter(|client| self.clients[*client].takes_signals());
-        let mut clients: Vec<usize> = clients.collect();
-        match fault {
-            OfClients::Terminate { client } => {
-                self.terminate_client(clients[client as usize % clients.len()])
-            }
-            OfClients::Deploy => {
-                clients.retain(|client| self.clients[*client].shared_name.is_some());
-                for (nth, client) in (0..).zip(clients) {
-                    self.schedule_in(lasting * nth, Due::Client(client, ClientDue::Deploy));
-                }
-            }
-            OfClients::LateWrite { writes } => self.conditions.late_write = Some((writes, lasting)),
+    fn service_clients(&self) -> Vec<usize> {
+        (0..self.clients.len()).filter(|client| self.clients[*client].takes_signals()).collect()
+    }
+
+    /// Sends SIGTERM to the client with this place. The places count round and round.
+    pub(super) fn terminate_service_client(&mut self, place: u32) {
+        let clients = self.service_clients();
+        self.terminate_client(clients[place as usize % clients.len()]);
+    }
+
+    /// Replaces the replicas by the second version of the program, some time apart.
+    pub(super) fn deploy_clients(&mut self, apart: Duration) {
+        let mut clients = self.service_clients();
+        clients.retain(|client| self.clients[*client].shared_name.is_some());
+        for (nth, client) in (0..).zip(clients) {
+            self.schedule_in(apart * nth, Due::Client(client, ClientDue::Deploy));
         }
     }
 

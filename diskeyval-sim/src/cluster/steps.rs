@@ -3,8 +3,8 @@
 
 use super::{Due, World};
 use crate::env::network::{self, Party};
-use crate::schedule::plan::Deed;
-use crate::schedule::steps::Step;
+use crate::schedule::plan::Step;
+
 use crate::trace::observe::Time;
 
 /// Something that is about to happen to a node or a client.
@@ -73,13 +73,13 @@ impl World<'_> {
 
     /// Adds a fault to the plan. It must be later than now, and earlier than the next step, to
     /// happen as it would in a replay.
-    pub(crate) fn add(&mut self, deed: &Deed) {
-        let at = Time(0) + deed.at;
+    pub(crate) fn add(&mut self, step: &Step) {
+        let at = Time(0) + step.at;
         assert!(
             self.now < at && self.next_step().is_none_or(|next| at < next),
             "a time of its own"
         );
         self.schedule(at, Due::Step(self.steps.len()));
-        self.steps.push(Step::of(deed, &self.setting).expect("a fault"));
+        self.steps.push(step.clone());
     }
 }

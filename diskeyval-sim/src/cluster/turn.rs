@@ -292,11 +292,11 @@ impl World<'_> {
                 self.note(What::Commit { node, index: vitals.commit.0 });
             }
             for (ticket, answer) in &scratch.output.answers {
-                let text = crate::workload::clients::tell(answer);
+                let text = crate::trace::texts::describe_answer(answer);
                 self.note(What::Answer { ticket: ticket.0, node, text });
             }
             for event in &scratch.output.events {
-                if let Some(text) = crate::workload::clients::tell_event(event) {
+                if let Some(text) = crate::trace::texts::describe_event(event) {
                     self.note(What::Event { node, text });
                 }
             }

@@ -13,8 +13,10 @@ use bytes::Bytes;
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, OpId};
 
 use crate::schedule::choice::Choices;
+use crate::schedule::plan::Sectors;
 use crate::trace::observe::Time;
 use file::{File, Luck};
+pub(crate) use harm::Harm;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Disk {
@@ -337,12 +339,13 @@ impl Disk {
 
     /// Chooses which unsynced sectors the next power cut keeps: none, all, the first, or all but
     /// the first.
-    pub(crate) fn choose_what_survives(&mut self, choice: u64) {
-        self.trouble.survives = Some(match choice % 4 {
-            0 => Luck::None,
-            1 => Luck::All,
-            2 => Luck::First(1),
-            _ => Luck::Last(1),
+    pub(crate) fn choose_what_survives(&mut self, keeps: Sectors) {
+        self.trouble.survives = Some(match keeps {
+            Sectors::Any => return,
+            Sectors::None => Luck::None,
+            Sectors::All => Luck::All,
+            Sectors::First => Luck::First(1),
+            Sectors::Rest => Luck::Last(1),
         });
     }
 

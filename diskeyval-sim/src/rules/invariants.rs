@@ -31,7 +31,7 @@ use diskeyval_proto::Record;
 use diskeyval_proto::inspect::Claim;
 
 use crate::trace::notes::name;
-use crate::trace::observe::{Checker, ClientTurn, Time, Turn, Violation, Wrong};
+use crate::trace::observe::{Checker, ClientTurn, Rule, Time, Turn, Violation, Wrong};
 use crate::trace::sealed::Sealed;
 use crate::trace::sighting::Sighting;
 use clusters::{Cluster, Clusters};
@@ -46,115 +46,127 @@ use promises::Promises;
 
 /// Every rule, with its description. Rules that only the schedule of a run can check (how soon a
 /// leader is elected, for example) are not here.
-pub const RULES: &[(&str, &str)] = &[
+pub const RULES: &[(Rule, &str)] = &[
     (
-        "S1",
+        Rule::S1,
         "a term has one leader, elected by durable votes of a majority of its configuration, and \
          no learner starts an election",
     ),
-    ("S2", "an incarnation votes once in a term, also across restarts, and grants only that vote"),
     (
-        "S3",
+        Rule::S2,
+        "an incarnation votes once in a term, also across restarts, and grants only that vote",
+    ),
+    (
+        Rule::S3,
         "term, commit index and applied index never decrease, and a restart finds the last \
          durable term and vote",
     ),
     (
-        "S4",
+        Rule::S4,
         "nothing is promised before it is durable, and everything in memory is on its way to the \
          disk",
     ),
-    ("S5", "entries with the same term and index are equal, and so is everything before them"),
+    (Rule::S5, "entries with the same term and index are equal, and so is everything before them"),
     (
-        "S6",
+        Rule::S6,
         "a leader only appends, a follower accepts only what was proposed, and only a conflict \
          truncates a log",
     ),
     (
-        "S7",
+        Rule::S7,
         "an entry is first committed by its leader, or by a follower that the leader has vouched \
          to, and then everywhere and forever",
     ),
-    ("S8", "a new leader has everything that was committed in earlier terms"),
+    (Rule::S8, "a new leader has everything that was committed in earlier terms"),
     (
-        "S9",
+        Rule::S9,
         "a node is the first to commit only by an entry of its own term that is durable on a \
          majority of the members",
     ),
-    ("S10", "followers report their logs correctly, and the match indexes of leaders are correct"),
-    ("S11", "equal logs lead to equal states"),
     (
-        "S12",
+        Rule::S10,
+        "followers report their logs correctly, and the match indexes of leaders are correct",
+    ),
+    (Rule::S11, "equal logs lead to equal states"),
+    (
+        Rule::S12,
         "there is one cluster; members change one step at a time, after a commit of the leader's \
          own term",
     ),
-    ("S13", "applied, committed and last index are in this order"),
+    (Rule::S13, "applied, committed and last index are in this order"),
     (
-        "S15",
+        Rule::S15,
         "a restart finds everything durable, possibly with a prefix of pending writes, and \
          nothing else",
     ),
     (
-        "S16",
+        Rule::S16,
         "a node that has confirmed a round of a leader votes for no other node as long as the \
          round justifies a lease",
     ),
-    ("D1", "a disk that works correctly is not reported as failed or damaged"),
-    ("D2", "a node with a damaged disk reports that, or still has everything that it promised"),
+    (Rule::D1, "a disk that works correctly is not reported as failed or damaged"),
+    (Rule::D2, "a node with a damaged disk reports that, or still has everything that it promised"),
     (
-        "D3",
+        Rule::D3,
         "a damaged member resets only with permission of a leader, while a majority of the \
          members without it has everything that is committed",
     ),
-    ("E1", "reads and writes are linearizable, with the log as the order"),
-    ("E2", "a write takes effect at most once"),
-    ("E3", "a write is answered with the result of its own entry, once that is committed"),
-    ("E4", "in the end, every member and observer has everything that is committed"),
-    ("E5", "a write that was refused or did not match never has an effect"),
-    ("E6", "a node reports every committed change, in order and once"),
-    ("E7", "a node answers from its own state, which never returns to an older one"),
+    (Rule::E1, "reads and writes are linearizable, with the log as the order"),
+    (Rule::E2, "a write takes effect at most once"),
+    (Rule::E3, "a write is answered with the result of its own entry, once that is committed"),
+    (Rule::E4, "in the end, every member and observer has everything that is committed"),
+    (Rule::E5, "a write that was refused or did not match never has an effect"),
+    (Rule::E6, "a node reports every committed change, in order and once"),
+    (Rule::E7, "a node answers from its own state, which never returns to an older one"),
     (
-        "E8",
+        Rule::E8,
         "a linearizable read reflects everything that was committed at its call, and a write is \
          ordered after that",
     ),
-    ("E9", "a write with an unknown outcome is settled by the next write of its node or client"),
     (
-        "E10",
+        Rule::E9,
+        "a write with an unknown outcome is settled by the next write of its node or client",
+    ),
+    (
+        Rule::E10,
         "a transaction has seen the state just before its commit or, without changes, one state \
          during its call",
     ),
     (
-        "C1",
+        Rule::C1,
         "a write of a client takes effect at most once, whatever nodes it was sent to, and never \
          if it was refused",
     ),
-    ("C2", "what a client reads never goes back"),
-    ("C4", "a client gives up its session only if the cluster has ended it"),
-    ("C5", "the pages of a scan are parts of one state, without a gap"),
+    (Rule::C2, "what a client reads never goes back"),
+    (Rule::C4, "a client gives up its session only if the cluster has ended it"),
+    (Rule::C5, "the pages of a scan are parts of one state, without a gap"),
     (
-        "T1",
+        Rule::T1,
         "a key never expires before its time by the fastest clock, and no node believes in a \
          lease that has ended",
     ),
-    ("T2", "while there is a leader, a key is gone soon after its time"),
-    ("T3", "the time in the state never goes back, and an outage hardly advances it"),
-    ("V2", "every request gets one answer, and no read waits for an entry that the leader lacks"),
+    (Rule::T2, "while there is a leader, a key is gone soon after its time"),
+    (Rule::T3, "the time in the state never goes back, and an outage hardly advances it"),
     (
-        "W1",
+        Rule::V2,
+        "every request gets one answer, and no read waits for an entry that the leader lacks",
+    ),
+    (
+        Rule::W1,
         "a watch returns every update of its keys after its position, once and in order, or one \
          gap",
     ),
     (
-        "W2",
+        Rule::W2,
         "a waiting watch returns a gap only if the state of its node was replaced, or more \
          happened in one turn than the history holds",
     ),
-    ("W3", "a watch of a client ends only with its program"),
-    ("V7", "a node holds no more than its limits allow"),
-    ("M1", "the bytes that an engine holds are explained by its data, its log and its limits"),
-    ("M2", "the state stays within the quota, and nodes count its bytes correctly"),
+    (Rule::W3, "a watch of a client ends only with its program"),
+    (Rule::V7, "a node holds no more than its limits allow"),
+    (Rule::M1, "the bytes that an engine holds are explained by its data, its log and its limits"),
+    (Rule::M2, "the state stays within the quota, and nodes count its bytes correctly"),
     (
-        "V11",
+        Rule::V11,
         "a leader tells its followers within a millisecond what is committed, and holds no entry \
          for more than two",
     ),
@@ -240,8 +252,8 @@ impl Invariants {
     /// Ignores violations of these rules. Unknown names are skipped.
     #[must_use]
     pub fn without(mut self, rules: &[&str]) -> Invariants {
-        for (rule, _) in RULES.iter().filter(|(rule, _)| rules.contains(rule)) {
-            self.findings.turn_off(rule);
+        for (rule, _) in RULES.iter().filter(|(rule, _)| rules.contains(&rule.name())) {
+            self.findings.turn_off(*rule);
         }
         self
     }
@@ -321,13 +333,13 @@ impl Invariants {
                 Event::Damaged(damage) => {
                     self.disks[node].told = true;
                     if !(failed || damaged) {
-                        self.findings.broken("D1", || {
+                        self.findings.broken(Rule::D1, || {
                             format!("{} reports damage that does not exist: {damage}", name(node))
                         });
                     }
                 }
                 Event::Removed if !self.clusters.of(node).facts.was_removed(node) => {
-                    self.findings.broken("S12", || {
+                    self.findings.broken(Rule::S12, || {
                         format!("{} reports its removal, but is still a member", name(node))
                     });
                 }
@@ -363,12 +375,12 @@ impl Invariants {
         };
         if let Some((to, word)) = turn.words.iter().find(|(_, word)| !may_be_said(word.kind())) {
             let node = name(turn.node);
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 format!("{node} is not open yet, but sends {}: {word}", name(*to))
             });
         }
         if !turn.records.is_empty() {
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 format!("{} is not open yet, but writes records", name(turn.node))
             });
         }
@@ -421,11 +433,11 @@ impl Invariants {
             }
             // A short read looks like a truncated file, and a write to a missing file fails.
             Fault::Storage(_) if failed || damaged => return,
-            Fault::Storage(_) => "D1",
-            Fault::CommittedOverwritten { .. } => "S7",
+            Fault::Storage(_) => Rule::D1,
+            Fault::CommittedOverwritten { .. } => Rule::S7,
             Fault::Superseded if self.clusters.of(node).facts.was_superseded(node) => return,
-            Fault::Superseded => "S12",
-            _ => "S11",
+            Fault::Superseded => Rule::S12,
+            _ => Rule::S11,
         };
         self.findings.broken(rule, || format!("{} halts: {fault}", name(node)));
     }
@@ -449,7 +461,7 @@ impl Checker for Invariants {
 
     fn transaction_ended(&mut self, who: &str, sighting: &Sighting) -> Result<(), Violation> {
         if let Err(what) = self.clusters.first().clients.store.check_sighting(sighting) {
-            self.findings.broken("E10", || format!("a transaction of {who} {what}"));
+            self.findings.broken(Rule::E10, || format!("a transaction of {who} {what}"));
         }
         self.findings.take()
     }
@@ -624,7 +636,7 @@ impl Checker for Invariants {
         if let Some(session) = turn.lost_session.filter(|_| !is_elsewhere)
             && clients.store.has_lease(session)
         {
-            findings.broken("C4", || {
+            findings.broken(Rule::C4, || {
                 format!(
                     "c{} gives up its session {session}, which the cluster still has",
                     turn.client
@@ -666,7 +678,7 @@ impl Checker for Invariants {
             for (node, engine) in alive.iter().filter(|(node, engine)| serves(*node, engine)) {
                 let applied = engine.vitals().applied;
                 if applied.0 < committed {
-                    findings.broken("E4", || {
+                    findings.broken(Rule::E4, || {
                         format!(
                             "{} has applied only up to {applied} at the end, but {committed} is \
                              committed",

@@ -25,33 +25,31 @@ const CLUSTERS: [(&str, u64, &str); 2] = [
 
 /// Each event with its lines. It begins at 30 s, when the callers have settled.
 const EVENTS: [(&str, &str); 10] = [
-    ("crash", "at 30s crash NODE n1 group 0 for 15s strength 0"),
+    ("crash", "at 30s crash NODE for 15s"),
     ("orderly stop", "at 30s restart NODE for 15s"),
-    ("pause of 3 s", "at 30s freeze NODE n1 group 0 for 3s strength 0"),
-    ("one fsync of 3 s", "at 30s stalled-disk NODE n1 group 0 for 3s strength 0"),
-    ("hanging disk", "at 30s stalled-disk NODE n1 group 0 for 15s strength 0"),
+    ("pause of 3 s", "at 30s freeze NODE for 3s"),
+    ("one fsync of 3 s", "at 30s stalled-disk NODE for 3s"),
+    ("hanging disk", "at 30s stalled-disk NODE for 15s"),
     (
         "hanging disk, 8 MB written",
-        "at 30s stalled-disk NODE n1 group 0 for 15s strength 0\nat 32s load leader for 2500ms \
+        "at 30s stalled-disk NODE for 15s\nat 32s load leader for 2500ms \
          rate 100 size 32000 keys 1048576",
     ),
     // A node has two segments of 16 MiB in advance, and takes writes until half of the second is
     // used.
     (
         "full disk",
-        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE n1 \
-         group 0 for 19s strength 0\nat 30s load leader for 4200ms rate 100 size 32000 keys \
+        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE for 19s\nat 30s load leader for 4200ms rate 100 size 32000 keys \
          1048576",
     ),
-    ("cut", "at 30s isolate NODE n1 group 0 for 15s strength 0"),
-    ("cut, cannot send", "at 30s mute NODE n1 group 0 for 15s strength 0"),
+    ("cut", "at 30s isolate NODE for 15s"),
+    ("cut, cannot send", "at 30s mute NODE for 15s"),
     ("cut, cannot receive", "at 30s deaf NODE for 15s"),
 ];
 
 /// The lines by which the leader alone has a working disk.
-const BOTH_DISKS_HANG: &str = "at 20s transfer n2 n1 group 0 for 1s strength 1\nat 30s \
-                               stalled-disk n2 n1 group 0 for 15s strength 0\nat 30s stalled-disk \
-                               n3 n1 group 0 for 15s strength 0";
+const BOTH_DISKS_HANG: &str = "at 20s transfer n2 for 1s to n1 any no\nat 30s \
+                               stalled-disk n2 for 15s\nat 30s stalled-disk n3 for 15s";
 
 /// After these events, the program at the node does not run. What its last call has met depends on
 /// chance.
@@ -105,10 +103,9 @@ fn restart_under_load(nth: u64, nodes: u64) -> String {
 impl Row {
     /// Returns the schedule of a seed.
     pub fn plan(&self, seed: u64) -> Plan {
-        // The remainders of the noise by 3, 5 and 7 select variants of the nodes. These select the
-        // usual ones.
+        // The table of the manual is that of these values.
         let noise = seed % (1 << 48) * 105 + 3;
-        Plan::parse(&format!("diskeyval schedule 1\nnoise {noise}\n{}", self.lines))
+        Plan::parse(&format!("diskeyval schedule 2\nnoise {noise}\napplies-later\n{}", self.lines))
             .expect("a schedule")
     }
 

@@ -8,18 +8,32 @@
 //! requests around it still shrink.
 
 mod aftermath;
+#[cfg(feature = "simulator")]
 mod clones;
+#[cfg(feature = "simulator")]
 mod endings;
+#[cfg(feature = "simulator")]
 mod events;
+#[cfg(feature = "simulator")]
 mod failovers;
+#[cfg(feature = "simulator")]
 mod fleets;
+#[cfg(feature = "simulator")]
 mod graces;
+#[cfg(feature = "simulator")]
 mod init;
+#[cfg(feature = "simulator")]
 mod mishaps;
+#[cfg(feature = "simulator")]
 mod names;
+#[cfg(feature = "simulator")]
 mod pressure;
+mod rollout;
+#[cfg(feature = "simulator")]
 mod scenarios;
+#[cfg(feature = "simulator")]
 mod slow_copies;
+#[cfg(feature = "simulator")]
 mod votes;
 
 use core::time::Duration;
@@ -31,11 +45,12 @@ use diskeyval_proto::internal::SmallSet;
 
 use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
+use crate::env::dns::Listing;
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::{Discovery, MAX_MEMBERS, VOTERS};
+use crate::schedule::variants::{Discovery, MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Violation};
+use crate::trace::observe::{Rule, Time, Violation};
 
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
@@ -73,7 +88,7 @@ struct Platform<'p, 'w> {
 
 /// Runs the scenario of a plan to its end.
 pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Violation> {
-    let mut choices = Choices::from_seed(!world.setting.noise);
+    let mut choices = Choices::from_seed(!world.setting.seed());
     let mut platform = Platform {
         asks_program: choices.chance(1, 2),
         former_voters: 0,
@@ -90,7 +105,8 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
     let variants = &platform.world.variants;
     let loses_majority =
         variants.is_disaster && discovery.scenario == Scenario::Events && !variants.is_of_user();
-    let result = match scenarios::run(&mut platform).and_then(|()| platform.finish()) {
+    let scenario = cfg_select! { feature = "simulator" => scenarios::run, _ => rollout::run };
+    let result = match scenario(&mut platform).and_then(|()| platform.finish()) {
         Err(Stop::Disaster) => aftermath::run(&mut platform),
         Ok(()) if loses_majority => aftermath::run(&mut platform),
         result => result,
@@ -98,7 +114,7 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
     match result {
         Ok(()) | Err(Stop::Disaster) => Ok(()),
         Err(Stop::Violated(Violation { rule, what })) => {
-            Err(Violation { rule, what: format!("{}: {what}", discovery.scenario.name()) })
+            Err(Violation::new(rule, format!("{}: {what}", discovery.scenario.name())))
         }
     }
 }
@@ -114,6 +130,35 @@ fn members(status: &Status, is_wanted: impl Fn(MemberRole) -> bool) -> SmallSet<
 
 /// Replicas.
 impl Platform<'_, '_> {
+    /// Returns the number of replicas in the plan, or `least` if the scenario needs more.
+    fn replicas(&self, least: usize) -> usize {
+        self.discovery.replicas.max(least)
+    }
+
+    fn count(&mut self, from: usize, to: usize) -> usize {
+        from + self.choices.place(to - from + 1)
+    }
+
+    fn shuffled(&mut self, mut replicas: Vec<usize>) -> Vec<usize> {
+        for last in (1..replicas.len()).rev() {
+            replicas.swap(last, self.choices.place(last + 1));
+        }
+        replicas
+    }
+
+    /// Runs for longer than a bootstrap takes. Meanwhile the platform probes the replicas, if the
+    /// name depends on that.
+    fn outlast(&mut self) -> Checked {
+        let end = self.world.now + self.discovery.patience() * 2;
+        while self.world.now < end {
+            if self.world.fleet.dns.listing == Listing::OnlyReady {
+                self.count_ready(&self.world.running(0))?;
+            }
+            self.run_for(SECOND.min(end.since(self.world.now.min(end))))?;
+        }
+        Ok(())
+    }
+
     /// Creates a replica of the first environment, and does not start it.
     fn create(&mut self) -> usize {
         self.world.create_replica(Environment::default(), false)
@@ -252,7 +297,7 @@ impl Platform<'_, '_> {
             if self.world.has_lost_all_data() {
                 return Err(match self.world.variants.is_disaster {
                     true => Stop::Disaster,
-                    false => Violation::new("A6", "no replica that has data is left").into(),
+                    false => Violation::new(Rule::A6, "no replica that has data is left").into(),
                 });
             }
             self.world.run(end.min(self.world.now + SECOND / 2), |_| false)?;
@@ -291,13 +336,13 @@ impl Platform<'_, '_> {
         what: &str,
         holds: impl FnMut(&mut Self) -> Checked<bool>,
     ) -> Checked {
-        self.wait_by("A3", limit, every, what, holds)
+        self.wait_by(Rule::A3, limit, every, what, holds)
     }
 
     /// Waits for a condition that another rule than A3 promises.
     fn wait_by(
         &mut self,
-        rule: &'static str,
+        rule: Rule,
         limit: Duration,
         every: Duration,
         what: &str,
@@ -364,11 +409,11 @@ impl Platform<'_, '_> {
     }
 
     fn stuck(&self, what: &str) -> Stop {
-        self.stuck_by("A3", what)
+        self.stuck_by(Rule::A3, what)
     }
 
     /// Says what all replicas see. The rule is A6 if the majority is lost.
-    fn stuck_by(&self, rule: &'static str, what: &str) -> Stop {
+    fn stuck_by(&self, rule: Rule, what: &str) -> Stop {
         let keeps_majority = self.world.keeps_majority_of_replicas(None);
         if self.world.variants.is_disaster && !keeps_majority {
             return Stop::Disaster;
@@ -389,7 +434,7 @@ impl Platform<'_, '_> {
         };
         let all: Vec<String> = self.world.places().into_iter().filter_map(describe).collect();
         Violation::new(
-            if keeps_majority { rule } else { "A6" },
+            if keeps_majority { rule } else { Rule::A6 },
             format!("in vain: {what}. {}", all.join("; ")),
         )
         .into()
@@ -407,6 +452,7 @@ impl Platform<'_, '_> {
             self.world.now.max(self.world.disturbed_until()).since(self.world.now) + SECOND * 5,
         )?;
         self.mend(0)?;
+        #[cfg(feature = "simulator")]
         if !self.world.variants.is_of_user() {
             self.stay_healthy()?;
         }
@@ -416,6 +462,7 @@ impl Platform<'_, '_> {
     }
 
     /// Checks that the cluster is healthy, and then stays as it is for some time.
+    #[cfg(feature = "simulator")]
     fn stay_healthy(&mut self) -> Checked {
         self.await_spread()?;
         let decided = self.world.fleet.decisions.len();
@@ -431,7 +478,7 @@ impl Platform<'_, '_> {
         self.stay_idle(self.discovery.patience() + SECOND * 2)?;
         if let Some((_, what)) = self.world.fleet.decisions.get(decided) {
             return Err(Violation::new(
-                "A4",
+                Rule::A4,
                 format!("nothing has happened, and the leader {what}"),
             )
             .into());

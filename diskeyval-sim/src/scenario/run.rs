@@ -1,49 +1,74 @@
 //! Runs a plan: a fault phase, then a recovery phase in which a majority must make progress.
 
+#[cfg(feature = "simulator")]
 mod addresses;
+#[cfg(feature = "simulator")]
 mod catch_up;
+#[cfg(feature = "simulator")]
+mod exercises;
+#[cfg(feature = "simulator")]
 mod expiry;
+#[cfg(feature = "simulator")]
 mod failover;
+#[cfg(feature = "simulator")]
 mod init;
 mod leaders;
+#[cfg(feature = "simulator")]
 mod leases;
+#[cfg(feature = "simulator")]
 mod mass_expiry;
+#[cfg(feature = "simulator")]
 mod narrow_links;
+#[cfg(feature = "simulator")]
 mod old_copies;
 mod outside;
 mod programs;
+#[cfg(feature = "simulator")]
 mod quota;
+#[cfg(feature = "simulator")]
 mod ranges;
+#[cfg(feature = "simulator")]
 mod restores;
+#[cfg(feature = "simulator")]
 mod returns;
+#[cfg(feature = "simulator")]
 mod room;
+#[cfg(feature = "simulator")]
 mod sick_machines;
+#[cfg(feature = "simulator")]
 mod small_changes;
+#[cfg(feature = "simulator")]
 mod small_volumes;
+#[cfg(feature = "simulator")]
+mod workloads;
 
 use core::fmt;
 use core::time::Duration;
 
 use diskeyval_checker::history::History;
-use diskeyval_core::{
-    Answer, Command, Engine, Explanation, NodeId, Outcome, RaftRole, Read, Request, explain,
-};
+use diskeyval_core::{Engine, Explanation, NodeId, Request, explain};
 
 use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
 use crate::rules::conduct::longest_wait;
 use crate::rules::invariants::Invariants;
-use crate::schedule::plan::extra::ExtraSetting;
+
 use crate::schedule::plan::{Plan, Rest};
-use crate::schedule::steps::Variants;
+use crate::schedule::variants::Variants;
 use crate::trace::coverage::Coverage;
-use crate::trace::notes::{Note, What, name};
-use crate::trace::observe::{Checker, Time, Violation};
-use crate::workload::callers::Callers;
+use crate::trace::notes::{What, name};
+use crate::trace::observe::{Rule, Time, Violation};
+
 use crate::workload::caught;
-use crate::workload::clients::Clients;
-use crate::workload::procedures::Procedures;
+
 use crate::workload::program::Program;
+#[cfg(feature = "simulator")]
+use exercises::{OWN_KEY, go_on, leader_and_spare_follower};
+#[cfg(feature = "simulator")]
 pub(super) use leaders::MOST_TERMS;
+#[cfg(feature = "simulator")]
+pub use workloads::{Tell, Wanted, run, run_watched, run_without};
+#[cfg(feature = "simulator")]
+pub(crate) use workloads::{has_models, run_observed};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -66,21 +91,6 @@ pub struct Ran {
     pub history: Option<History>,
 }
 
-/// Receives every event.
-pub type Tell<'w> = Box<dyn FnMut(Note) + 'w>;
-
-/// What a run returns in addition to its result.
-#[derive(Default)]
-pub struct Wanted<'w> {
-    /// Receives every event.
-    pub notes: Option<Tell<'w>>,
-    /// Whether to record the history, and to check it separately.
-    pub history: bool,
-}
-
-/// The key that the run itself writes and reads in the end.
-const OWN_KEY: &str = "last";
-
 /// How long a dial or a dead connection of the fault phase may still delay a node: the time after
 /// which an engine closes a silent connection, and the longest pause before it dials again.
 pub(super) const RECONNECT: Duration = Duration::from_secs(4);
@@ -90,31 +100,6 @@ const FOUNDING: Duration = Duration::from_secs(11);
 
 /// The longest timeout of a client request.
 const LONGEST_BUDGET: Duration = Duration::from_secs(6);
-
-/// Runs a plan with the standard clients, and checks all rules.
-pub fn run(plan: &Plan, wanted: Wanted<'_>) -> Ran {
-    run_without(plan, wanted, &[])
-}
-
-/// Runs a plan with the standard clients, and ignores violations of these rules.
-pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
-    let mut invariants = invariants(plan).without(off);
-    // With two clusters, the history would mix their answers; the checkers distinguish them.
-    let (checkers, history) = match has_models(plan) {
-        true => (vec![&mut invariants as &mut dyn Checker], wanted.history && !plan.parts()),
-        false => (Vec::new(), false),
-    };
-    let mut ran = run_watched(plan, checkers, Wanted { history, ..wanted });
-    ran.violation = ran.violation.filter(|violation| !off.contains(&violation.rule));
-    ran
-}
-
-/// Returns `true` if the reference models can follow a plan. A node that may lose what it has
-/// promised keeps none of their rules, and they do not know the keys of a backup.
-pub(crate) fn has_models(plan: &Plan) -> bool {
-    let variants = Variants::of(plan);
-    !plan.forgets() && variants.init() != Some(true) && variants.returns.is_none()
-}
 
 /// Returns the checkers for a plan.
 pub(crate) fn invariants(plan: &Plan) -> Invariants {
@@ -137,45 +122,11 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
     }
 }
 
-/// Runs a plan with the standard clients, or with the programs that it says, observed by
-/// `checkers`.
-pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: Wanted<'w>) -> Ran {
-    run_observed(plan, Watchers::new(checkers, wanted.notes), wanted.history)
-}
-
-pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bool) -> Ran {
-    if Variants::of(plan).has_callers() {
-        return run_program(plan, &mut Callers::default(), watchers);
-    }
-    if plan.setting.has_programs() {
-        return run_program(plan, &mut Procedures::new(plan), watchers);
-    }
-    let mut clients = Clients::new(&Variants::of(plan));
-    clients.history = with_history.then(Vec::new);
-    let mut ran = run_program(plan, &mut clients, watchers);
-    clients.close();
-    ran.asked = clients.asked;
-    ran.unknown = clients.unknown;
-    ran.most_in_flight = clients.most_in_flight;
-    ran.history = clients.history.map(History::from_iter);
-    if let (None, Some(history)) = (&ran.violation, &ran.history) {
-        let report = diskeyval_checker::report::check(history);
-        let found = report.violations().next().map(|found| {
-            format!("the history is not linearizable, or has another violation: {found}")
-        });
-        let undecided = report.undecided.first();
-        let undecided =
-            undecided.map(|key| format!("the check of the history gave up on the key {key:?}"));
-        ran.violation = found.or(undecided).map(|what| Violation { rule: "E1", what });
-    }
-    ran
-}
-
 /// Runs a plan with a user's program on top of the store.
 pub(crate) fn run_program(plan: &Plan, program: &mut dyn Program, watchers: Watchers<'_>) -> Ran {
     let world: &mut World<'_> = &mut State::new(plan, (program, watchers));
     let result =
-        caught::catch(|| go(world)).unwrap_or_else(|what| Err(Violation { rule: "assert", what }));
+        caught::catch(|| go(world)).unwrap_or_else(|what| Err(Violation::new(Rule::Assert, what)));
     if let Err(Violation { rule, what }) = &result {
         world.narrate_last_step();
         world.note(What::Violation { node: None, rule: (*rule).to_owned(), text: what.clone() });
@@ -202,9 +153,11 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     if let Some(discovery) = world.variants.discovery {
         return super::platform::run(world, discovery);
     }
+    #[cfg(feature = "simulator")]
     if let Some(case) = world.variants.returns {
         return returns::run(world, case);
     }
+    #[cfg(feature = "simulator")]
     init::begin(world)?;
     loop {
         let hostile = world.setting.hostile;
@@ -224,7 +177,9 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     // Connections that broke without notice have to time out first.
     let reconnected = world.now + RECONNECT;
     world.run(reconnected, |_| false)?;
+    #[cfg(feature = "simulator")]
     init::repeat(world, &core, &bounds)?;
+    #[cfg_attr(not(feature = "simulator"), expect(unused_variables))]
     let (core, before) = match world.setting.reshape {
         // A node that a Byzantine peer has told of a later term makes the others enter it.
         None => (core.clone(), highest_term(world, &everybody(world))),
@@ -233,68 +188,27 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     leaders::one_is_elected(world, &core, &bounds)?;
     must(
         world,
-        "V1",
+        Rule::V1,
         bounds.leader,
         "the surviving majority has no leader that all of it follows",
         |world| settled(world, &core),
     )?;
     if world.setting.rest == Rest::Fine && world.setting.reshape.is_none() {
         // A node that has lost its disk is admitted again, since a majority has its data and is up.
-        must(world, "V4", bounds.leader, "a node is not admitted", World::all_are_admitted)?;
+        must(world, Rule::V4, bounds.leader, "a node is not admitted", World::all_are_admitted)?;
     }
+    #[cfg(feature = "simulator")]
     if world.has_quota() {
         quota::make_room(world, core[0], &bounds)?;
     }
     if world.setting.rest == Rest::Flapping {
         world.let_flap(&core);
     }
-    if world.variants.is_of_user() || world.variants.has_ranges() {
-        return programs::finish(world, &core, &bounds);
+    #[cfg(feature = "simulator")]
+    if !world.variants.is_of_user() && !world.variants.has_ranges() {
+        return exercises::run(world, &core, &bounds, before);
     }
-    go_on(world, &core, &bounds)?;
-    expiry::keys_are_soon_gone(world, &core, &bounds)?;
-    room::go_on_beside_a_full_disk(world, &core, &bounds)?;
-    let mut before = before;
-    if outside::clients_go_on(world, &core, &bounds)? {
-        ranges::end_together(world, &bounds)?;
-        if addresses::all_nodes_move(world, &core, &bounds)? {
-            // Each restart of a leader has begun another term.
-            before = highest_term(world, &core);
-        }
-    }
-    let alone = world.own_clusters();
-    restores::hide_recovered_directories(world, &alone, &bounds)?;
-    must(
-        world,
-        "V1",
-        bounds.leader,
-        "a node that forced a new cluster does not become its leader",
-        |world| {
-            alone.iter().all(|node| {
-                world.vitals(*node).is_some_and(|vitals| vitals.role == RaftRole::Leader)
-            })
-        },
-    )?;
-    go_on(world, &alone, &bounds)?;
-    end_program(world, &core, &bounds)?;
-    // A node that is no member in the end may have been in a later term.
-    let grown = world.elections_between(before, highest_term(world, &core));
-    leaders::needed_few_terms(world, grown)?;
-    leaders::none_leads_alone(world, &core)?;
-    if world.setting.reshape.is_some() && core.len() < world.setting.nodes {
-        leaders::are_undisturbed(world, &core, &bounds)?;
-    }
-    one_connection(world, &core)?;
-    if world.setting.steady {
-        leaders::stay(world, &core, &bounds)?;
-    }
-    work_under_load(world, &core, &bounds)?;
-    leases::end_with_a_node(world, &core, &bounds)?;
-    failover::a_crashed_leader_is_replaced_at_once(world, &core, &bounds)?;
-    // The node that answered last may know of its write before the others do.
-    converge(world, &core, &bounds)?;
-    world.finish(&core)?;
-    init::lose_volumes(world, &core)
+    programs::finish(world, &core, &bounds)
 }
 
 /// Runs the recovery phase of replicas that have mended their cluster. Observers count as members.
@@ -302,100 +216,18 @@ pub(super) fn finish_replicas(world: &mut World<'_>, members: &[usize]) -> Resul
     let bounds = Bounds::new(world, false);
     world.end_fault_phase();
     world.with_program(|program, hands| program.calm(hands));
-    if world.variants.is_of_user() {
-        return programs::finish(world, members, &bounds);
+    #[cfg(feature = "simulator")]
+    if !world.variants.is_of_user() {
+        return exercises::run_on_replicas(world, members, &bounds);
     }
-    go_on(world, members, &bounds)?;
-    end_program(world, members, &bounds)?;
-    converge(world, members, &bounds)?;
-    world.finish(members)
-}
-
-/// Waits until the program is done, and all its requests are answered.
-fn end_program(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
-    programs::wait_until_done(world)?;
-    leases::end_with_clients(world, core, bounds)?;
-    await_answers(world, core, bounds)
+    programs::finish(world, members, &bounds)
 }
 
 fn await_answers(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     converge(world, core, bounds)?;
-    must(world, "V2", LONGEST_BUDGET, "there is always an unanswered request", |world| {
+    must(world, Rule::V2, LONGEST_BUDGET, "there is always an unanswered request", |world| {
         world.has_answered(core)
     })
-}
-
-/// Runs the steps under load that the settings ask for.
-fn work_under_load(
-    world: &mut World<'_>,
-    core: &[usize],
-    bounds: &Bounds,
-) -> Result<(), Violation> {
-    for setting in world.variants.extras.clone() {
-        match setting {
-            ExtraSetting::CatchUp { bytes, delay, rate, empty } => {
-                let member = catch_up::Member { bytes, delay, rate, empty };
-                catch_up::a_far_member_catches_up(world, core, bounds, member)?;
-            }
-            ExtraSetting::MassExpiry { keys } => {
-                mass_expiry::a_lock_does_not_wait_for_other_keys(world, core, bounds, keys)?;
-            }
-            ExtraSetting::NarrowLinks { rate } => {
-                narrow_links::the_leader_stays(world, core, bounds, rate)?
-            }
-            ExtraSetting::SmallChanges { writes } => {
-                small_changes::make_a_snapshot_due(world, core, bounds, writes)?
-            }
-            ExtraSetting::SickMachine { leads, delay, rate, starved } => {
-                sick_machines::one_is_sick(
-                    world,
-                    core,
-                    bounds,
-                    leads,
-                    sick_machines::Sickness { delay, rate, starved },
-                )?;
-            }
-            ExtraSetting::BadLinks { delay, rate, seconds } => {
-                sick_machines::all_links_are_bad(world, core, delay, rate, seconds)?
-            }
-            ExtraSetting::BadRoute { delay } => {
-                sick_machines::one_route_is_bad(world, core, delay)?
-            }
-            ExtraSetting::SmallVolumes { keys, tenths } => {
-                small_volumes::writes_go_on(world, core, bounds, keys, tenths)?
-            }
-            ExtraSetting::Quota { .. }
-            | ExtraSetting::DefaultLimits {}
-            | ExtraSetting::Callers {}
-            | ExtraSetting::Ranges { .. }
-            | ExtraSetting::Patience { .. }
-            | ExtraSetting::NoLease { .. }
-            | ExtraSetting::Discovery { .. }
-            | ExtraSetting::Platform { .. }
-            | ExtraSetting::SlowCpu { .. }
-            | ExtraSetting::BusyHost { .. }
-            | ExtraSetting::Uplink { .. }
-            | ExtraSetting::DiskRate { .. }
-            | ExtraSetting::Rush { .. }
-            | ExtraSetting::Drain { .. }
-            | ExtraSetting::Grace { .. }
-            | ExtraSetting::Init { .. }
-            | ExtraSetting::Returns { .. }
-            | ExtraSetting::RoundTrip { .. }
-            | ExtraSetting::HungDisk { .. }
-            | ExtraSetting::Crowd { .. } => {}
-        }
-    }
-    quota::work_goes_on_at_the_quota(world, core, bounds)
-}
-
-/// Returns the leader, and a follower whose data the others can spare, if all nodes are members.
-fn leader_and_spare_follower(world: &World<'_>, core: &[usize]) -> Option<(usize, usize)> {
-    let setting = &world.setting;
-    let is_simple = setting.reshape.is_none() && core.len() == setting.nodes;
-    let (leader, _) = world.leader().filter(|_| is_simple && settled(world, core))?;
-    let follower = core.iter().find(|node| **node != leader && world.can_lose_state(**node))?;
-    Some((leader, *follower))
 }
 
 /// Returns the members once there is no change in progress. All other nodes are up, too, and must
@@ -405,7 +237,7 @@ fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Vio
         world.members_in_the_end().is_some_and(|members| settled(world, &members))
     };
     let (within, otherwise) = (bounds.leader + bounds.members, "the membership changes do not end");
-    must(world, "V1", within, otherwise, are_settled)?;
+    must(world, Rule::V1, within, otherwise, are_settled)?;
     if world.setting.reshape.is_some_and(|reshape| reshape.twin) {
         // In any election, the second process with an id may take the seat of the first. So the
         // members are known only after the election of the preferred leader. V12 checks that it
@@ -416,7 +248,7 @@ fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Vio
             world.members_in_the_end().is_some_and(is_preferred)
         };
         world.run(world.now + bounds.election * 50, has_preferred_leader)?;
-        must(world, "V1", within, otherwise, are_settled)?;
+        must(world, Rule::V1, within, otherwise, are_settled)?;
         // A process whose seat was emptied for the other one takes itself for a member until it
         // applies that entry. Then it halts.
         let commit =
@@ -426,7 +258,7 @@ fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Vio
                 |node: &usize| world.vitals(*node).map(|vitals| vitals.applied) >= commit;
             are_settled(world) && world.members_in_the_end().iter().flatten().all(has_applied)
         };
-        must(world, "V1", within, otherwise, know_their_seats)?;
+        must(world, Rule::V1, within, otherwise, know_their_seats)?;
     }
     Ok(world.members_in_the_end().unwrap_or_default())
 }
@@ -490,7 +322,7 @@ fn fresh_wait(election_timeout: Duration) -> Duration {
 /// Runs until a condition holds, which must be within a time limit.
 fn must<'w>(
     world: &mut World<'w>,
-    rule: &'static str,
+    rule: Rule,
     within: Duration,
     otherwise: &str,
     goal: impl FnMut(&World<'w>) -> bool,
@@ -503,14 +335,14 @@ fn must<'w>(
 }
 
 /// Returns the violation of a time limit, with the state of all nodes.
-fn too_late(world: &World<'_>, rule: &'static str, within: Duration, otherwise: &str) -> Violation {
+fn too_late(world: &World<'_>, rule: Rule, within: Duration, otherwise: &str) -> Violation {
     let stands =
         world.places().into_iter().map(|node| stand(world, node)).collect::<Vec<_>>().join("; ");
     let comes_to = explained(world);
-    Violation {
+    Violation::new(
         rule,
-        what: format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}"),
-    }
+        format!("{otherwise} within {within:?}: {stands}. The nodes report: {comes_to}"),
+    )
 }
 
 /// Explains the statuses of all nodes that are up.
@@ -556,9 +388,13 @@ fn converge(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<()
     let last =
         core.iter().filter_map(|node| world.vitals(*node)).map(|vitals| vitals.last.index).max();
     let within = |world: &mut World<'_>| {
-        must(world, "V3", bounds.converged, "the surviving majority does not converge", |world| {
-            converged(world, core)
-        })
+        must(
+            world,
+            Rule::V3,
+            bounds.converged,
+            "the surviving majority does not converge",
+            |world| converged(world, core),
+        )
     };
     let result = within(world);
     let has_followed =
@@ -584,61 +420,6 @@ fn converged(world: &World<'_>, core: &[usize]) -> bool {
     };
     let first = state(&core[0]);
     first.is_some() && core.iter().all(|node| state(node) == first)
-}
-
-/// Checks that every node of the core accepts new writes, several at once, and reads the last one
-/// back.
-fn go_on(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
-    for node in core {
-        let write = |nth: usize| {
-            let (key, value) =
-                (OWN_KEY.into(), format!("{nth} last words to {}", name(*node)).into());
-            Request::Write(Command::Set { key, value })
-        };
-        let read = Request::Get { key: OWN_KEY.into(), read: Read::Linearizable };
-        let writes = [1, 2, 3].map(|nth| world.ask(*node, write(nth), bounds.request * 2));
-        let taken =
-            |world: &World<'_>| writes.iter().all(|write| world.own_answer(*write).is_some());
-        let otherwise = format!("{} has not accepted new writes", name(*node));
-        must(world, "V2", bounds.request, &otherwise, taken)?;
-        let read = world.ask(*node, read, bounds.request * 2);
-        let otherwise = format!("{} has not answered a new read", name(*node));
-        must(world, "V2", bounds.request, &otherwise, |world| world.own_answer(read).is_some())?;
-        for ticket in writes.into_iter().chain([read]) {
-            let served = matches!(
-                world.own_answer(ticket),
-                Some(Answer::Written(Ok(Outcome::Set { .. })) | Answer::Read(Ok(_)))
-            );
-            if !served {
-                let said = world.own_answer(ticket).map(crate::workload::clients::tell);
-                let comes_to = explained(world);
-                let what = format!(
-                    "{} should serve, but answers {said:?}. The nodes report: {comes_to}",
-                    name(*node)
-                );
-                return Err(Violation { rule: "V2", what });
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Checks that only one connection remains between two nodes.
-fn one_connection(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
-    for one in core {
-        for other in core.iter().filter(|other| *other < one) {
-            let connections = world.connections(*one, *other);
-            if connections > 1 {
-                let what = format!(
-                    "there are {connections} connections between {} and {}",
-                    name(*other),
-                    name(*one)
-                );
-                return Err(Violation { rule: "L1", what });
-            }
-        }
-    }
-    Ok(())
 }
 
 impl fmt::Display for Ran {

@@ -10,10 +10,10 @@
 use core::time::Duration;
 
 use super::events::{Events, Start};
-use super::plan::Plan;
 use super::plan::extra::{ExtraSetting, Scenario};
+use super::plan::{Action, Injection, Plan, Step, What};
 use super::pressure::Rush;
-use super::steps::{Action, Discovery, HANDOVER, Injection, Step, StepKind, VOTERS};
+use super::variants::{Discovery, HANDOVER, VOTERS, active_steps};
 
 /// A handover outlasts faults of this length. It has half of its time for one change, and links and
 /// leader have to return first.
@@ -38,35 +38,50 @@ struct Harm {
 impl Harm {
     fn of(plan: &Plan) -> Harm {
         let (mut harm, mut first) = (Harm::default(), None);
-        for Step { at, what } in Step::all_of(plan) {
-            let StepKind::Fault(Injection { action, lasting, .. }) = what else { continue };
+        for Step { at, what } in active_steps(plan) {
+            let What::Fault(Injection { action, lasting }) = *what else { continue };
             let (crashes, losses, lasting) = match action {
-                Action::Crash
-                | Action::Vanish
-                | Action::Stop
-                | Action::Terminate
-                | Action::Deploy => (1, 0, lasting),
-                Action::FailedSync | Action::FailedWrite | Action::FailedRead { .. } => {
-                    (1, 0, SHORT / 2)
-                }
+                Action::Crash { .. }
+                | Action::Vanish { .. }
+                | Action::Stop { .. }
+                | Action::Terminate { .. }
+                | Action::Deploy { .. } => (1, 0, lasting),
+                Action::FailedSync { .. }
+                | Action::FailedWrite { .. }
+                | Action::FailedRead { .. } => (1, 0, SHORT / 2),
                 // Its group is a pattern, which also fits replicas that come later.
                 Action::PowerCut { later, .. } => (VOTERS, 0, lasting + later),
-                Action::Wipe | Action::Reschedule | Action::Damage { .. } | Action::PutBack => {
-                    (0, 1, lasting)
-                }
+                Action::Wipe { .. }
+                | Action::Reschedule { .. }
+                | Action::BitFlip { .. }
+                | Action::ZeroedSector { .. }
+                | Action::MisdirectedWrite { .. }
+                | Action::LostFile { .. }
+                | Action::PutBack { .. } => (0, 1, lasting),
                 Action::SwappedFile { .. } => (0, 2, lasting),
-                Action::ClockStep { millis } => {
-                    (0, 0, Duration::from_millis(millis.unsigned_abs()))
-                }
+                Action::ClockStep { by, .. } => (0, 0, by),
                 // It lasts for longer than a lease, and may be a crash.
-                Action::Aimed(_) => (1, 0, HANDOVER),
-                Action::Rare(_) => continue,
+                Action::PauseHolder { .. }
+                | Action::CutHolder { .. }
+                | Action::HangHolder { .. }
+                | Action::LoseAnswer { .. }
+                | Action::PauseWriter { .. }
+                | Action::CrashWriter { .. } => (1, 0, HANDOVER),
+                Action::RefuseCalls {}
+                | Action::UnknownWrites {}
+                | Action::FullQuota {}
+                | Action::ShortPages {}
+                | Action::LoseEvents {}
+                | Action::Conflicts {} => continue,
                 _ => (0, 0, lasting),
             };
             let span =
-                harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(at)));
+                harm.span.max(at.saturating_add(lasting).saturating_sub(*first.get_or_insert(*at)));
             let has_stops = harm.has_stops
-                || matches!(action, Action::Stop | Action::Terminate | Action::Deploy);
+                || matches!(
+                    action,
+                    Action::Stop { .. } | Action::Terminate { .. } | Action::Deploy { .. }
+                );
             harm = Harm {
                 span,
                 has_stops,
@@ -100,7 +115,7 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
         | Scenario::LargeFleet
         | Scenario::Observers
         | Scenario::Upgrade => (true, 1),
-        Scenario::Pressure => (Rush::of(ExtraSetting::all_of(&plan.deeds)).drain > 0, 0),
+        Scenario::Pressure => (Rush::of(ExtraSetting::all_of(&plan.steps)).drain > 0, 0),
         _ => (false, 0),
     };
     let is_in_memory = plan.setting.memory;
@@ -158,20 +173,19 @@ fn are_disastrous(events: Events, replicas: usize, harm: &Harm) -> bool {
 /// Returns a plan with as many of its faults as leave it without a disaster. Long ones are
 /// shortened.
 pub(super) fn soften(plan: Plan) -> Plan {
-    let mut soft = Plan { setting: plan.setting, deeds: Vec::new() };
-    for deed in plan.deeds {
-        let is_fault = Step::of(&deed, &soft.setting)
-            .is_some_and(|step| matches!(step.what, StepKind::Fault(_)));
-        let mut short = deed.clone();
-        if let Some(lasting) = short.what.lasting_mut() {
-            *lasting = SHORT.saturating_sub(deed.at).min(*lasting);
+    let mut soft = Plan { setting: plan.setting, steps: Vec::new() };
+    for step in plan.steps {
+        let is_fault = step.action().is_some();
+        let mut short = step.clone();
+        if let Some(lasting) = short.lasting_mut() {
+            *lasting = SHORT.saturating_sub(step.at).min(*lasting);
         }
-        for variant in [deed, short] {
-            soft.deeds.push(variant);
+        for variant in [step, short] {
+            soft.steps.push(variant);
             if !is_fault || !is_disaster(&soft) {
                 break;
             }
-            soft.deeds.pop();
+            soft.steps.pop();
         }
     }
     soft

@@ -1,19 +1,26 @@
 //! Draws a plan: first the settings, with their own mixture of faults, then the faults and requests
 //! with their times.
 //!
-//! Each run has few kinds of faults, with its own rates and strengths. If all runs had the same
+//! Each run has few kinds of faults, with its own rates and parameters. If all runs had the same
 //! mixture, they would all find the same errors.
 
+#[cfg(feature = "simulator")]
 mod budget;
+#[cfg(feature = "simulator")]
 mod init;
+#[cfg(feature = "simulator")]
 pub mod kinds;
+#[cfg(feature = "simulator")]
 mod load;
 mod moments;
 pub(crate) mod programs;
+#[cfg(feature = "simulator")]
 mod ranges;
 mod replicas;
+#[cfg(feature = "simulator")]
 mod returns;
 mod scenarios;
+#[cfg(feature = "simulator")]
 mod stops;
 
 use core::ops::Range;
@@ -25,8 +32,9 @@ use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::{
-    Ask, Deed, Disturbance, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Target, Targets, What,
+    Action, Ask, Habits, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Step, Target, What,
 };
+use crate::schedule::targets::Targets;
 
 /// The first seed of the runs under load: with large values, far links, and masses of keys. They
 /// end at twice this number.
@@ -67,8 +75,35 @@ pub struct Wishes {
     pub whole: bool,
 }
 
+impl Wishes {
+    /// Returns `true` unless the kinds of faults are given, and lack this one.
+    fn allow(&self, fault: Fault) -> bool {
+        self.faults.as_ref().is_none_or(|faults| faults.contains(&fault))
+    }
+
+    /// Adds a fault to the steps, if its kind is allowed.
+    fn add(&self, steps: &mut Vec<Step>, at: Duration, action: Action, lasting: Duration) {
+        if action.fault().is_none_or(|fault| self.allow(fault)) {
+            steps.push(action.at(at, lasting));
+        }
+    }
+}
+
 /// Draws the plan of a seed, and keeps it cheap. `wishes` must be possible: 1 to 7 nodes.
+#[cfg(feature = "simulator")]
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
+    complete(of_its_kind(seed, wishes))
+}
+
+/// Sets what follows from the rest of a plan that was drawn.
+fn complete(mut plan: Plan) -> Plan {
+    plan.setting.habits = Habits::drawn(plan.setting.noise);
+    plan.simplify_fallbacks();
+    plan
+}
+
+#[cfg(feature = "simulator")]
+fn of_its_kind(seed: u64, wishes: &Wishes) -> Plan {
     if WITH_DISCOVERY.contains(&seed) {
         return replicas_of(seed, wishes);
     }
@@ -109,6 +144,7 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
 }
 
 /// Draws a plan with discovery from any seed.
+#[cfg(feature = "simulator")]
 fn replicas_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut plan = replicas::draw(&mut Choices::from_seed(seed), wishes);
     budget::limit_leases(&mut plan);
@@ -118,27 +154,27 @@ fn replicas_of(seed: u64, wishes: &Wishes) -> Plan {
 /// Draws a plan. `wishes` must be possible: 1 to 7 nodes.
 pub fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let setting = draw_setting(choices, wishes);
-    draw_deeds(choices, wishes, setting, Vec::new())
+    complete(draw_steps(choices, wishes, setting, Vec::new()))
 }
 
-/// Draws the faults and requests of a plan, in addition to `deeds`.
-fn draw_deeds(
+/// Draws the faults and requests of a plan, in addition to `steps`.
+fn draw_steps(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: Setting,
-    mut deeds: Vec<Deed>,
+    mut steps: Vec<Step>,
 ) -> Plan {
-    draw_asks(choices, &setting, &mut deeds);
-    draw_faults(choices, wishes, &setting, &mut deeds);
-    scenarios::draw_renewals(choices, wishes, &setting, &mut deeds);
-    draw_watches(choices, &setting, &mut deeds);
-    draw_batches(choices, wishes, &setting, &mut deeds);
-    draw_expiry(choices, &setting, &mut deeds);
-    draw_outside_clients(choices, wishes, &setting, &mut deeds);
-    moments::draw(wishes, &setting, &mut deeds);
-    deeds.retain(|deed| deed.at < setting.hostile);
-    deeds.small_sort_by_key(|deed| deed.at);
-    Plan { setting, deeds }
+    draw_asks(choices, &setting, &mut steps);
+    draw_faults(choices, wishes, &setting, &mut steps);
+    scenarios::draw_renewals(choices, wishes, &setting, &mut steps);
+    draw_watches(choices, &setting, &mut steps);
+    draw_batches(choices, wishes, &setting, &mut steps);
+    draw_expiry(choices, &setting, &mut steps);
+    draw_outside_clients(choices, wishes, &setting, &mut steps);
+    moments::draw(wishes, &setting, &mut steps);
+    steps.retain(|step| step.at < setting.hostile);
+    steps.small_sort_by_key(|step| step.at);
+    Plan { setting, steps }
 }
 
 fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
@@ -169,7 +205,7 @@ fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
     let buffer = *choices.pick(&[1 << 20, 1 << 20, 64 << 10]);
     let log_bytes =
         *choices.pick(&[1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 1 << 30, 200_000]);
-    let wipes = wishes.faults.as_ref().is_none_or(|faults| faults.contains(&Fault::Wipe));
+    let wipes = wishes.allow(Fault::Wipe);
     let doomed = wipes && nodes > 2 && choices.chance(1, 20);
     let ruins = wishes
         .faults
@@ -182,7 +218,7 @@ fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
         .is_some_and(|faults| faults.iter().any(|fault| CLOCKS.contains(fault)));
     let lease = !clocks && choices.chance(1, 6);
     let memory = nodes > 2 && !doomed && !ruin && choices.chance(1, 8);
-    let reshapes = wishes.faults.as_ref().is_none_or(|faults| faults.contains(&Fault::Reshape));
+    let reshapes = wishes.allow(Fault::Reshape);
     let may_reshape = reshapes && nodes > 1 && !doomed && !ruin;
     let reshape =
         (may_reshape && choices.chance(1, 4)).then(|| draw_reshape(choices, nodes, memory));
@@ -199,6 +235,11 @@ fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes) -> Setting {
         late.sort_unstable();
         late.dedup_by_key(|(node, _)| *node);
     }
+    // These were drawn in any case, so that the other choices of a seed stay the same.
+    let (core, rest, late) = match wishes.allow(Fault::StaysAway) {
+        true => (core, rest, late),
+        false => (plain.core.clone(), Rest::Fine, Vec::new()),
+    };
     Setting {
         noise,
         hostile,
@@ -238,7 +279,7 @@ fn draw_reshape(choices: &mut Choices<'_>, nodes: usize, memory: bool) -> Reshap
 }
 
 /// Draws client requests. They come in bursts, about twenty a second.
-fn draw_asks(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_asks(choices: &mut Choices<'_>, setting: &Setting, steps: &mut Vec<Step>) {
     let keys = *choices.pick(&[1, 2, 4, 8]);
     let clients = choices.between(2, 8);
     let largest = *choices.pick(&[0, 0, 3_000, 30_000]);
@@ -265,14 +306,14 @@ fn draw_asks(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>
                 budget: Duration::from_millis(*choices.pick(&[2_000, 2_000, 500, 5_000])),
             };
             let later = Duration::from_micros(choices.below(3_000));
-            deeds.push(Deed { at: at + later, what: What::Ask(ask) });
+            steps.push(Step { at: at + later, what: What::Ask(ask) });
         }
         at += Duration::from_millis(choices.between(5, 100 * burst));
     }
 }
 
 /// Draws requests about several keys, in half of all runs.
-fn draw_watches(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_watches(choices: &mut Choices<'_>, setting: &Setting, steps: &mut Vec<Step>) {
     if choices.chance(1, 2) {
         return;
     }
@@ -292,7 +333,7 @@ fn draw_watches(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<De
             request,
             budget: Duration::from_millis(*choices.pick(&[100, 1_000, 5_000])),
         };
-        deeds.push(Deed { at, what: What::Ask(ask) });
+        steps.push(Step { at, what: What::Ask(ask) });
         at += Duration::from_millis(choices.between(5, 1_000));
     }
 }
@@ -303,15 +344,15 @@ fn draw_batches(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     if !choices.chance(1, 4) {
         return;
     }
     if wishes.faults.is_none() && !setting.memory && !setting.doomed && choices.chance(1, 2) {
-        scenarios::draw_old_programs(choices, setting, deeds);
+        scenarios::draw_old_programs(choices, setting, steps);
     }
-    draw_requests(choices, setting, deeds, [20, 100, 400], |drawn| match drawn {
+    draw_requests(choices, setting, steps, [20, 100, 400], |drawn| match drawn {
         0..=5 => Request::Batch,
         6 | 7 => Request::Add,
         8 => Request::Get,
@@ -326,7 +367,7 @@ fn draw_batches(
 fn draw_requests(
     choices: &mut Choices<'_>,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
     pauses: [u64; 3],
     request: impl Fn(u64) -> Request,
 ) {
@@ -341,18 +382,18 @@ fn draw_requests(
             request,
             budget: Duration::from_millis(*choices.pick(&[2_000, 500, 5_000])),
         };
-        deeds.push(Deed { at, what: What::Ask(ask) });
+        steps.push(Step { at, what: What::Ask(ask) });
         at += Duration::from_millis(choices.between(1, pause));
     }
 }
 
 /// Draws keys that expire, and leases, in a fifth of all runs. Other requests are about the same
 /// keys.
-fn draw_expiry(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_expiry(choices: &mut Choices<'_>, setting: &Setting, steps: &mut Vec<Step>) {
     if !choices.chance(1, 5) {
         return;
     }
-    draw_requests(choices, setting, deeds, [50, 200, 800], |drawn| match drawn {
+    draw_requests(choices, setting, steps, [50, 200, 800], |drawn| match drawn {
         0..=4 => Request::SetExpiring,
         5 | 6 => Request::Lease,
         7 => Request::EndLease,
@@ -369,15 +410,14 @@ fn draw_outside_clients(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let forces =
-        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
-    if setting.doomed || setting.ruin || deeds.iter().any(forces) || !choices.chance(1, 4) {
+    let forces = |step: &Step| step.fault() == Some(Fault::Recover);
+    if setting.doomed || setting.ruin || steps.iter().any(forces) || !choices.chance(1, 4) {
         return;
     }
-    let (clients, first) = (choices.between(1, 3), deeds.len());
-    draw_requests(choices, setting, deeds, [50, 200, 800], |drawn| match drawn {
+    let (clients, first) = (choices.between(1, 3), steps.len());
+    draw_requests(choices, setting, steps, [50, 200, 800], |drawn| match drawn {
         0..=3 => Request::Batch,
         4 => Request::Add,
         5 => Request::SetExpiring,
@@ -387,8 +427,8 @@ fn draw_outside_clients(
         10 => Request::WatchAll,
         _ => Request::Scan,
     });
-    for deed in &mut deeds[first..] {
-        if let What::Ask(ask) = &mut deed.what {
+    for step in &mut steps[first..] {
+        if let What::Ask(ask) = &mut step.what {
             ask.client = OUTSIDE + (ask.client - 1) % clients;
         }
     }
@@ -398,15 +438,10 @@ fn draw_outside_clients(
     let pause = *choices.pick(&[300, 1_000, 5_000]);
     let mut at = Duration::ZERO;
     while at < setting.hostile {
-        let one = draw_target(choices, setting);
-        let nodes = Targets { one, other: one, group: 0 };
+        let nodes = Targets::node(draw_target(choices, setting));
         let fault = *choices.pick(&[Fault::LostClients, Fault::LostClients, Fault::PausedClient]);
         let lasting = Duration::from_millis(*choices.pick(&[20, 500, 4_000]));
-        let strength = choices.below(1 << 16);
-        deeds.push(Deed {
-            at,
-            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-        });
+        steps.push(nodes.with_random(fault, choices.below(1 << 16)).at(at, lasting));
         at += Duration::from_millis(choices.between(10, pause));
     }
 }
@@ -427,16 +462,17 @@ fn draw_faults(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     if setting.doomed {
-        return scenarios::draw_lost_majority(choices, setting, deeds);
+        return scenarios::draw_lost_majority(choices, wishes, setting, steps);
     }
     let armed: Vec<Fault> = match &wishes.faults {
         Some(faults) => {
             let may_be = |fault: &Fault| match fault {
                 Fault::PutBack => setting.ruin,
                 Fault::Reshape => setting.reshape.is_some(),
+                fault if DRAWN_ELSEWHERE.contains(fault) => false,
                 fault if STOPPING.contains(fault) => setting.reshape.is_none(),
                 _ => true,
             };
@@ -449,7 +485,7 @@ fn draw_faults(
     }
     let pause = *choices.pick(&[200, 600, 2_000]);
     let longest = *choices.pick(&[100, 500, 2_000, 6_000]);
-    if scenarios::draw(choices, wishes, setting, deeds) {
+    if scenarios::draw(choices, wishes, setting, steps) {
         return;
     }
     let begin = if choices.chance(1, 2) { Duration::from_secs(2) } else { Duration::ZERO };
@@ -459,17 +495,19 @@ fn draw_faults(
         if at >= setting.hostile {
             return;
         }
-        let mut disturbance = draw_fault(choices, &armed, setting, longest);
-        deeds.push(Deed { at, what: What::Disturb(disturbance.clone()) });
+        let first = draw_fault(choices, &armed, setting, longest);
+        steps.push(first.at(at));
         // A single fault is the easiest to survive, so others may hit the same node at the same
         // time.
         while choices.chance(1, 3) {
             let more = draw_fault(choices, &armed, setting, longest);
-            disturbance = Disturbance { nodes: disturbance.nodes, ..more };
-            deeds.push(Deed { at, what: What::Disturb(disturbance.clone()) });
+            steps.push(DrawnFault { nodes: first.nodes, ..more }.at(at));
         }
     }
 }
+
+/// Faults that are settings of a plan, or that only programs notice.
+const DRAWN_ELSEWHERE: &[Fault] = &[Fault::StaysAway, Fault::WrongDate];
 
 /// Faults that a disk does not report. A cluster that is busy with damage finds nothing else, so
 /// few runs have them.
@@ -497,6 +535,7 @@ fn draw_fault_kinds(choices: &mut Choices<'_>, setting: &Setting) -> Vec<Fault> 
     let (fails, is_damaged) = (choices.chance(1, 3), setting.ruin || choices.chance(1, 3));
     let may_be = |fault: &Fault| match fault {
         Fault::PutBack => setting.ruin,
+        fault if DRAWN_ELSEWHERE.contains(fault) => false,
         fault if CLOCKS.contains(fault) => !setting.lease,
         fault if STOPPING.contains(fault) && setting.reshape.is_some() => false,
         Fault::Reshape | Fault::Recover | Fault::Renew | Fault::OldProgram => false,
@@ -511,13 +550,29 @@ fn draw_fault_kinds(choices: &mut Choices<'_>, setting: &Setting) -> Vec<Fault> 
     Fault::ALL.iter().copied().filter(may_be).filter(|_| choices.chance(1, 3)).collect()
 }
 
+/// The choices that each random fault takes.
+#[derive(Clone, Copy)]
+struct DrawnFault {
+    fault: Fault,
+    nodes: Targets,
+    lasting: Duration,
+    /// It decides the other parameters.
+    number: u64,
+}
+
+impl DrawnFault {
+    fn at(self, at: Duration) -> Step {
+        self.nodes.with_random(self.fault, self.number).at(at, self.lasting)
+    }
+}
+
 fn draw_fault(
     choices: &mut Choices<'_>,
     armed: &[Fault],
     setting: &Setting,
     longest: u64,
-) -> Disturbance {
-    Disturbance {
+) -> DrawnFault {
+    DrawnFault {
         fault: *choices.pick(armed),
         nodes: Targets {
             one: draw_target(choices, setting),
@@ -525,7 +580,7 @@ fn draw_fault(
             group: choices.below(1 << setting.nodes),
         },
         lasting: Duration::from_micros(choices.between(1_000, 1_000 * longest)),
-        strength: choices.below(1 << 16),
+        number: choices.below(1 << 16),
     }
 }
 
@@ -548,8 +603,8 @@ mod tests {
             for draw in [draw, load::draw, replicas::draw, stops::draw] {
                 let plan = draw(&mut Choices::from_seed(seed), &Wishes::default());
                 assert_eq!(plan.check(), Ok(()), "seed {seed}");
-                assert!(plan.deeds.is_sorted_by_key(|deed| deed.at));
-                assert!(plan.deeds.iter().all(|deed| deed.at < plan.setting.hostile));
+                assert!(plan.steps.is_sorted_by_key(|step| step.at));
+                assert!(plan.steps.iter().all(|step| step.at < plan.setting.hostile));
             }
         }
     }
@@ -565,12 +620,13 @@ mod tests {
         for seed in 0..50 {
             let plan = draw(&mut Choices::from_seed(seed), &wishes);
             assert_eq!((plan.setting.nodes, plan.setting.hostile), (3, Duration::from_secs(7)));
-            let other = |deed: &&Deed| match &deed.what {
+            let other = |step: &&Step| match &step.what {
                 What::Ask(_) => false,
-                What::Disturb(disturbance) => disturbance.fault != Fault::Crash,
-                What::Extra(_) => true,
+                _ => step.fault() != Some(Fault::Crash),
             };
-            assert_eq!(plan.deeds.iter().find(other), None);
+            assert_eq!(plan.steps.iter().find(other), None);
+            let Setting { rest, late, core, .. } = plan.setting;
+            assert_eq!((rest, late.len(), core.len()), (Rest::Fine, 0, 3), "nobody stays away");
         }
     }
 

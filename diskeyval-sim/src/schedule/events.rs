@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::choice::Choices;
 use super::plan::Setting;
-use super::steps::{Discovery, HANDOVER};
+use super::variants::{Discovery, HANDOVER};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -56,7 +56,7 @@ pub(crate) struct Events {
 
 impl Events {
     pub(crate) fn of(setting: &Setting, discovery: Discovery) -> Events {
-        let (choices, all) = (&mut Choices::from_seed(setting.noise), discovery.replicas);
+        let (choices, all) = (&mut Choices::from_seed(setting.seed()), discovery.replicas);
         let mut draw_voters = || (*choices.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 5, 5])).min(all);
         let (first, second) = (draw_voters(), draw_voters());
         // Only a directory survives the restart that a new option takes.

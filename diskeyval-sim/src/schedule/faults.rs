@@ -21,6 +21,10 @@ macro_rules! faults {
                 match self { $(Fault::$name => $text,)* }
             }
 
+            pub(crate) fn named(name: &str) -> Option<Fault> {
+                match name { $($text => Some(Fault::$name),)* _ => None }
+            }
+
             /// Returns a sentence that says what happens.
             pub fn what(self) -> &'static str {
                 match self { $(Fault::$name => $what,)* }
@@ -68,6 +72,8 @@ faults! {
     LostClients = "lost-clients": "A node loses its connections to clients outside the cluster.",
     PausedClient = "paused-client": "A client outside the cluster is paused, perhaps for longer than its session lives, or its process is replaced by the next one.",
     Renew = "renew": "The certificates of nodes are renewed: each replaces its connections, while the former ones stay in use.",
+    WrongDate = "wrong-date": "The date of a machine is off by up to two days, while its monotonic clock is right. Only programs notice.",
+    StaysAway = "stays-away": "A minority of the nodes starts late, or stays down or cut off after the other faults have ended.",
 }
 
 impl Fault {
@@ -107,8 +113,7 @@ impl FromStr for Fault {
     type Err = NoSuchFault;
 
     fn from_str(name: &str) -> Result<Fault, NoSuchFault> {
-        let found = Fault::ALL.iter().find(|fault| fault.name() == name);
-        found.copied().ok_or_else(|| NoSuchFault(name.to_owned()))
+        Fault::named(name).ok_or_else(|| NoSuchFault(name.to_owned()))
     }
 }
 

@@ -3,10 +3,14 @@
 //! The plan alone determines the run: the same plan always gives the same events. A seed is
 //! expanded into a plan ([`draw`](crate::draw)); a schedule file is a plan as text ([`text`]).
 
+mod action;
 #[cfg(feature = "arbitrary")]
 mod bytes;
 pub(crate) mod extra;
+mod kinds;
+mod parameter;
 pub mod text;
+mod version1;
 
 use core::time::Duration;
 
@@ -14,7 +18,9 @@ use diskeyval_proto::internal::SmallSet;
 
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
-use extra::Extra;
+pub use action::{Action, Change, Sectors};
+pub use extra::ExtraSetting;
+pub use parameter::Group;
 
 /// Clients with this number or a higher one are programs outside the cluster. They choose their
 /// nodes themselves.
@@ -23,25 +29,6 @@ pub const OUTSIDE: u64 = 1001;
 /// A [`Request::Scan`] of a key with this number or a higher one reads the keys of batches in pages
 /// of one or two keys.
 pub const PAGES: u64 = 1000;
-
-/// A [`Fault::PausedClient`] with this bit in its strength ends the process of the client. The next
-/// one begins after the pause.
-pub const ENDS_PROCESS: u64 = 1 << 16;
-
-/// A [`Fault::SlowLink`] with this bit in its strength holds back all messages from the target to
-/// the second node, also those in transit. Schedules call it `hold`.
-pub const HOLDS: u64 = 1 << 16;
-
-/// A [`Fault::Transfer`] with this bit in its strength makes the election timer of the target due,
-/// if less jitter would have. Schedules call it `time-out`. It needs an [exact](Setting::is_exact)
-/// run.
-pub const TIMES_OUT: u64 = 1 << 16;
-
-/// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
-pub const EXACT: u64 = 1 << 63;
-
-/// The bit of [`Setting::noise`] that lets the nodes run the programs with locks.
-pub(crate) const PROGRAMS: u64 = 1 << 32;
 
 /// The keys of batches begin with this number. The history leaves them out, since it has one key an
 /// operation.
@@ -59,7 +46,7 @@ pub struct Plan {
     /// The settings, which stay the same for the whole run.
     pub setting: Setting,
     /// The faults and client requests, ordered by time.
-    pub deeds: Vec<Deed>,
+    pub steps: Vec<Step>,
 }
 
 impl Plan {
@@ -85,19 +72,30 @@ impl Plan {
     }
 
     /// Returns the numbers of the clients outside the cluster.
-    pub(crate) fn outside_clients(deeds: &[Deed]) -> Vec<u64> {
-        let asks = deeds.iter().filter_map(|deed| match &deed.what {
+    pub(crate) fn outside_clients(steps: &[Step]) -> Vec<u64> {
+        let asks = steps.iter().filter_map(|step| match &step.what {
             What::Ask(ask) => Some(ask.client),
-            What::Disturb(_) | What::Extra(_) => None,
+            What::Fault(_) | What::Setting(_) => None,
         });
         let clients: SmallSet<u64> = asks.filter(|client| *client >= OUTSIDE).collect();
         clients.into_iter().collect()
     }
 
     fn has(&self, fault: Fault) -> bool {
-        self.deeds
-            .iter()
-            .any(|deed| matches!(&deed.what, What::Disturb(what) if what.fault == fault))
+        self.steps.iter().any(|step| step.fault() == Some(fault))
+    }
+
+    /// Writes the fallbacks of roles as numbers of the nodes. With discovery, it is not known
+    /// before the run how many there are.
+    pub(crate) fn simplify_fallbacks(&mut self) {
+        let is_discovery = |setting| matches!(setting, ExtraSetting::Discovery { .. });
+        if self.setting.nodes == 0 || ExtraSetting::all_of(&self.steps).any(is_discovery) {
+            return;
+        }
+        for step in &mut self.steps {
+            let What::Fault(Injection { action, .. }) = &mut step.what else { continue };
+            action.victims_mut().into_iter().for_each(|it| it.fallback %= self.setting.nodes);
+        }
     }
 }
 
@@ -106,6 +104,13 @@ impl Plan {
 pub struct Setting {
     /// The seed of the small random choices: how long each delay is, where a stream is split.
     pub noise: u64,
+    /// Whether the run leaves nothing to chance, as those of the explorer do. Each delay is the
+    /// shortest, all clocks show the same, and each node has a fixed jitter.
+    pub exact: bool,
+    /// Whether the nodes run the simulator's programs with locks, and not the standard clients.
+    pub programs: bool,
+    /// The ways in which nodes are driven.
+    pub habits: Habits,
     /// The number of nodes, 1 to 7.
     pub nodes: usize,
     /// The length of the fault phase, in simulated time.
@@ -153,27 +158,47 @@ pub struct Setting {
     pub ruin: bool,
 }
 
+/// The ways in which the nodes of a run are driven.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Habits {
+    /// Nodes leave entries for their next turn, as adapters do. A program that drives an engine by
+    /// hand does not.
+    pub applies_later: bool,
+    /// No program watches for changes. Only then do leaders delay commit messages.
+    pub no_events: bool,
+    /// In the recovery phase, no node keeps the release before.
+    pub all_upgrade: bool,
+    /// The leader priority of the first node, below 3, if they differ. Each further node has the
+    /// next one.
+    pub priorities: Option<u8>,
+}
+
+impl Habits {
+    /// Draws them from one number. They then take nothing from the other choices of a seed.
+    pub fn drawn(noise: u64) -> Habits {
+        Habits {
+            applies_later: !noise.is_multiple_of(7),
+            no_events: noise % 3 == 1,
+            all_upgrade: !noise.is_multiple_of(2),
+            priorities: (noise % 5 == 2).then_some((noise / 5 % 3) as u8),
+        }
+    }
+}
+
 impl Setting {
-    /// Returns whether the run leaves nothing to chance, as those of the explorer do. Each delay is
-    /// the shortest, all clocks show the same, each node has a fixed jitter, and the strength of a
-    /// power cut says what the disk keeps.
-    pub fn is_exact(&self) -> bool {
-        self.noise & EXACT != 0
+    /// Replaces the noise, and draws the habits from it.
+    pub fn draw_noise(&mut self, noise: u64) {
+        (self.noise, self.habits) = (noise, Habits::drawn(noise));
     }
 
-    /// Returns whether the nodes run the programs with locks, and not the standard clients.
-    pub(crate) fn has_programs(&self) -> bool {
-        self.noise & PROGRAMS != 0
-    }
-
-    /// Returns the number that selects variants of a run, such as different leader priorities.
-    pub(crate) fn variant(&self) -> u64 {
-        self.noise & !EXACT
+    /// Returns the seed of all that is not part of the plan.
+    pub fn seed(&self) -> u64 {
+        self.noise | u64::from(self.exact) << 63
     }
 
     /// Returns the source of the small random choices.
     pub(crate) fn choices(&self) -> Choices<'static> {
-        if self.is_exact() { Choices::from_bytes(&[]) } else { Choices::from_seed(self.noise) }
+        if self.exact { Choices::from_bytes(&[]) } else { Choices::from_seed(self.noise) }
     }
 
     /// Returns the number of initial members, which are the first nodes.
@@ -238,33 +263,42 @@ impl Rest {
 
 /// A fault or a client request, with its time.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Deed {
+pub struct Step {
     /// The time since the start of the run.
     pub at: Duration,
     /// The fault or the request.
     pub what: What,
 }
 
-/// A fault or a client request.
+/// What a step does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum What {
     /// A client sends a request to a node.
     Ask(Ask),
     /// A fault begins, and ends after a while.
-    Disturb(Disturbance),
-    /// A fault or a setting of schedules that [`Fault`] and [`Setting`] lack. Its `Display` output
-    /// says what it is.
-    Extra(Extra),
+    Fault(Injection),
+    /// A setting that holds for the whole run.
+    Setting(ExtraSetting),
 }
 
-impl What {
+impl Step {
+    /// Returns what the step does, if it is a fault.
+    pub fn action(&self) -> Option<Action> {
+        if let What::Fault(injection) = self.what { Some(injection.action) } else { None }
+    }
+
+    /// Returns the entry of a list of faults that stands for this step, if there is one.
+    pub fn fault(&self) -> Option<Fault> {
+        self.action()?.fault()
+    }
+
     /// Returns how long a fault lasts.
     pub(crate) fn lasting_mut(&mut self) -> Option<&mut Duration> {
-        match self {
-            What::Disturb(Disturbance { lasting, .. })
-            | What::Extra(Extra::Fault { lasting, .. }) => Some(lasting),
-            What::Ask(_) | What::Extra(Extra::Setting(_)) => None,
+        if let What::Fault(injection) = &mut self.what {
+            Some(&mut injection.lasting)
+        } else {
+            None
         }
     }
 }
@@ -330,31 +364,31 @@ pub enum Request {
 }
 
 /// A fault that lasts for a while.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Disturbance {
-    /// The kind of fault.
-    pub fault: Fault,
-    /// The nodes that it affects.
-    pub nodes: Targets,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Injection {
+    /// What happens, and to which nodes.
+    pub action: Action,
     /// How long it lasts.
     pub lasting: Duration,
-    /// Its strength; the meaning depends on the kind.
-    pub strength: u64,
 }
 
-/// The nodes that a fault affects.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Targets {
-    /// The first node.
-    pub one: Target,
-    /// The second node, for faults between two.
-    pub other: Target,
-    /// A set of nodes as bits, for faults between groups.
-    pub group: u64,
+/// The node that a fault hits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Victim {
+    /// Its number or role.
+    pub target: Target,
+    /// The node that is taken if none has the role. The numbers count round and round.
+    pub fallback: usize,
+}
+
+impl From<Target> for Victim {
+    fn from(target: Target) -> Victim {
+        target.or(0)
+    }
 }
 
 /// A node, named by its number or by its role when the fault begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Target {
     /// The node with this number.
     Node(usize),
@@ -364,4 +398,11 @@ pub enum Target {
     Candidate,
     /// The first voter that does not lead at that time.
     Follower,
+}
+
+impl Target {
+    /// Returns this node, or the one with the number `fallback` if no node has the role.
+    pub fn or(self, fallback: usize) -> Victim {
+        Victim { target: self, fallback: if let Target::Node(_) = self { 0 } else { fallback } }
+    }
 }

@@ -1,6 +1,6 @@
 //! Searches small clusters exhaustively, up to a bound.
 //!
-//! A [`Scope`] is an [exact](crate::plan::Setting::is_exact) run: real engines, the rules of the
+//! A [`Scope`] is an [exact](crate::plan::Setting::exact) run: real engines, the rules of the
 //! simulator, and nothing left to chance. Before each of its steps the explorer tries every *move*
 //! that changes the step: a message is late or lost, a disk or a timer is late, an election starts
 //! early, a node crashes with some of its unsynced data. It visits all runs with no move, then all

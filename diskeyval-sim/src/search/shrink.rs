@@ -2,10 +2,15 @@
 
 mod smaller;
 
-use crate::scenario::run::{Ran, Wanted, has_models, invariants, run_watched, run_without};
+use crate::scenario::run::Ran;
 use crate::schedule::plan::Plan;
-use crate::trace::observe::{Time, Violation};
-use crate::workload::story::Story;
+use crate::trace::observe::Violation;
+#[cfg(feature = "simulator")]
+use crate::{
+    scenario::run::{Wanted, has_models, invariants, run_watched, run_without},
+    trace::observe::Time,
+    workload::story::Story,
+};
 pub(crate) use smaller::Smaller;
 
 /// The result of shrinking.
@@ -21,6 +26,7 @@ pub struct Shrunk {
 
 /// Shrinks a plan with the standard clients; `None` if it does not fail. Calls `go_on` before each
 /// attempt with the number of attempts so far; `false` ends the search.
+#[cfg(feature = "simulator")]
 pub fn shrink(plan: &Plan, off: &[&str], go_on: &mut dyn FnMut(u64) -> bool) -> Option<Shrunk> {
     let shrunk = shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)?;
     let (mut rules, mut story) = (invariants(&shrunk.plan).without(off), Story::default());

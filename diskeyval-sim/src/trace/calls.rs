@@ -4,6 +4,8 @@ use core::fmt;
 
 use diskeyval_core::{Answer, Error, Refusal};
 
+use super::observe::{Rule, Violation};
+
 /// How the reads, writes and leases of a program have ended. A transaction or a lock makes several.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -16,10 +18,10 @@ pub struct Calls {
     pub unknown: u64,
     /// The runs that ended before the program was done, since the faults had destroyed a majority.
     pub unfinished_runs: u64,
-    pub(crate) accepted_writes: u64,
+
     /// The long sleeps of a test that have ended.
     pub(crate) slept: core::time::Duration,
-    /// The refusals that no fault explains, and the reason of the first one.
+    /// The refusals that no state of the store can mend, and the reason of the first one.
     pub(crate) mistakes: u64,
     pub(crate) first_mistake: Option<String>,
 }
@@ -33,28 +35,32 @@ impl Calls {
             Answer::Read(result) => result.as_ref().err(),
             Answer::Viewed(result) => result.as_ref().err(),
             Answer::Scanned(result) => result.as_ref().err(),
+            Answer::Watched(Err(error)) => Some(error),
             _ => return,
         };
-        self.accepted_writes +=
-            u64::from(matches!(answer, Answer::Written(Ok(_)) | Answer::Batched(Ok(_))));
+
         match error {
             None => self.accepted += 1,
             Some(Error::Unknown(_)) => self.unknown += 1,
             Some(Error::Refused(why)) => {
                 self.refused += 1;
-                if matches!(
-                    why,
-                    Refusal::TooLarge { .. }
-                        | Refusal::BadBatch { .. }
-                        | Refusal::NotApplied { .. }
-                        | Refusal::BadTtl { .. }
-                        | Refusal::ReversedRange
-                ) {
+                if let Some(variant) = mistake(why) {
                     self.mistakes += 1;
-                    self.first_mistake.get_or_insert_with(|| why.to_string());
+                    self.first_mistake.get_or_insert_with(|| format!("`{variant}`: {why}"));
                 }
             }
         }
+    }
+
+    /// Checks that the program has made no invalid call.
+    pub(crate) fn check(&self) -> Result<(), Violation> {
+        let Some(first) = &self.first_mistake else { return Ok(()) };
+        let what = format!(
+            "the program has made a call that no state of the store accepts, {first}. Invalid calls: \
+             {}. If the test means to make them, allow that with `Builder::without([\"P3\"])`",
+            self.mistakes
+        );
+        Err(Violation::new(Rule::P3, what))
     }
 
     pub(crate) fn add(&mut self, other: &Calls) {
@@ -62,9 +68,20 @@ impl Calls {
         self.refused += other.refused;
         self.unknown += other.unknown;
         self.unfinished_runs += other.unfinished_runs;
-        self.accepted_writes += other.accepted_writes;
+
         self.mistakes += other.mistakes;
         self.first_mistake = self.first_mistake.take().or_else(|| other.first_mistake.clone());
+    }
+}
+
+/// Returns the name of a refusal that the call itself has caused.
+fn mistake(why: &Refusal) -> Option<&'static str> {
+    match why {
+        Refusal::TooLarge { .. } => Some("TooLarge"),
+        Refusal::BadBatch { .. } => Some("BadBatch"),
+        Refusal::BadTtl { .. } => Some("BadTtl"),
+        Refusal::ReversedRange => Some("ReversedRange"),
+        _ => None,
     }
 }
 

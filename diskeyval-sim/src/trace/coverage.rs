@@ -8,7 +8,10 @@ use diskeyval_proto::inspect::Word;
 
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::Rest;
-use crate::schedule::plan::extra::ExtraFault;
+
+/// The faults that hunts have besides those of [`Fault`].
+const FURTHER_FAULTS: [&str; 7] =
+    ["load", "burst", "far-link", "pause-holder", "cut-holder", "lose-answer", "reschedule"];
 
 /// The roles of a node, in the order of [`RaftRole`](diskeyval_core::RaftRole).
 const ROLES: [&str; 4] = ["follower", "pre-candidate", "candidate", "leader"];
@@ -365,7 +368,10 @@ impl Coverage {
     /// Returns everything that should happen, with its count.
     pub fn rows(&self) -> Vec<(String, u64)> {
         let mut rows = Vec::new();
-        for fault in Fault::ALL.iter().map(|fault| fault.name()).chain(ExtraFault::of_hunts()) {
+        // A minority that stays away has rows of its own, and only programs have a date.
+        let is_counted = |fault: &&Fault| !matches!(fault, Fault::StaysAway | Fault::WrongDate);
+        let listed = Fault::ALL.iter().filter(is_counted).map(|fault| fault.name());
+        for fault in listed.chain(FURTHER_FAULTS) {
             rows.push((format!("fault: {fault}"), self.named.get(fault).copied().unwrap_or(0)));
         }
         for (from, counts) in self.roles.iter().enumerate() {

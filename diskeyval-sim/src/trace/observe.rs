@@ -14,6 +14,7 @@ use diskeyval_core::{
 pub use diskeyval_proto::Record;
 pub use diskeyval_proto::inspect::{Vitals, Word};
 
+pub use crate::trace::rule::Rule;
 pub use crate::trace::time::Time;
 
 /// What one node did in one turn, and its state afterwards.
@@ -64,7 +65,7 @@ pub struct ClientTurn<'w> {
 /// A rule was violated.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Violation {
-    /// The name of the rule: `S1`, for example. `docs/internals/invariants.md` lists them.
+    /// The name of a [`Rule`], such as `S1`, or of one of the program's own.
     pub rule: &'static str,
     /// What was observed, in a sentence that names nodes, terms and indexes.
     pub what: String,
@@ -72,8 +73,8 @@ pub struct Violation {
 
 impl Violation {
     /// Creates a violation with a description.
-    pub fn new(rule: &'static str, what: impl Into<String>) -> Violation {
-        Violation { rule, what: what.into() }
+    pub fn new(rule: impl Into<&'static str>, what: impl Into<String>) -> Violation {
+        Violation { rule: rule.into(), what: what.into() }
     }
 }
 

@@ -14,7 +14,7 @@ use diskeyval_proto::internal::{SmallMap, SmallSet};
 
 use crate::schedule::REPLICA_CLIENTS;
 use crate::trace::observe::Violation;
-use crate::workload::program::{Hands, Program, Wish};
+use crate::workload::program::{Hands, Instruction, Program};
 use crate::workload::tasks::{Place, Processes};
 
 /// When the callers begin. The cluster has been bootstrapped by then.
@@ -227,8 +227,12 @@ impl Program for Callers {
             ADD_CLIENTS => {
                 let access = ClientAccess::to_write("caller").expect("a good name");
                 for node in 0..hands.nodes() {
-                    hands.wishes.push(Wish::AddClient(client_of(node), vec![access.clone()]));
-                    hands.wishes.push(Wish::MoveClient { client: client_of(node), node });
+                    hands
+                        .instructions
+                        .push(Instruction::AddClient(client_of(node), vec![access.clone()]));
+                    hands
+                        .instructions
+                        .push(Instruction::MoveClient { client: client_of(node), node });
                 }
             }
             BEGIN => {

@@ -23,9 +23,9 @@ use diskeyval_proto::internal::SmallMap;
 use crate::schedule::draw::FIRST_WITH_PROGRAMS;
 use crate::schedule::plan::Plan;
 use crate::schedule::plan::extra::{ExtraSetting, Scenario};
-use crate::schedule::steps::{Discovery, MAX_MEMBERS};
-use crate::trace::observe::{Time, Violation};
-use crate::workload::program::{Hands, Program, Wish};
+use crate::schedule::variants::{Discovery, MAX_MEMBERS};
+use crate::trace::observe::{Rule, Time, Violation};
+use crate::workload::program::{Hands, Instruction, Program};
 use crate::workload::tasks::{Place, Processes};
 
 /// The first seed whose nodes run these programs. They end at twice this number.
@@ -65,13 +65,13 @@ struct Book {
     ranges_after: Option<Duration>,
     ranges: ranges::Records,
     /// What the run has not been told yet.
-    reports: Vec<Wish>,
+    reports: Vec<Instruction>,
     violation: Option<Violation>,
 }
 
 impl Book {
-    fn blame(&mut self, rule: &'static str, what: String) {
-        self.violation.get_or_insert(Violation { rule, what });
+    fn blame(&mut self, rule: Rule, what: String) {
+        self.violation.get_or_insert(Violation::new(rule, what));
     }
 
     /// Returns a number that no other value has.
@@ -106,7 +106,7 @@ impl Book {
     /// A process has got the lock.
     fn acquired(&mut self, place: Place, lock: &Lock) {
         if lock.lease().is_lost() {
-            self.blame("H1", format!("{place} gets a lock that it has lost already"));
+            self.blame(Rule::H1, format!("{place} gets a lock that it has lost already"));
         }
         // A process whose clock stood still may learn of its turn after its lease has ended. Its
         // token is then rejected.
@@ -116,7 +116,7 @@ impl Book {
                 lock.token(),
                 self.token
             );
-            self.blame("H2", what);
+            self.blame(Rule::H2, what);
         }
         self.token = self.token.max(lock.token());
         self.complete("lock");
@@ -126,7 +126,7 @@ impl Book {
     fn counted(&mut self, what: &'static str, number: u64) {
         if !self.counted.insert((what, number)) {
             self.blame(
-                "H3",
+                Rule::H3,
                 format!("two acknowledged changes by {what} have made the number {number}"),
             );
         }
@@ -151,7 +151,7 @@ impl Book {
                     "the copy of {place} at revision {revision} has {key} of revision {found:?}, \
                      and {last:?} was acknowledged"
                 );
-                return self.blame("H4", what);
+                return self.blame(Rule::H4, what);
             }
         }
         self.complete("copy");
@@ -162,10 +162,10 @@ impl Procedures {
     pub(crate) fn new(plan: &Plan) -> Procedures {
         let book = Book {
             has_even_clocks: plan.has_even_clocks(),
-            ranges_after: ExtraSetting::ranges_after(&plan.deeds),
+            ranges_after: ExtraSetting::ranges_after(&plan.steps),
             ..Book::default()
         };
-        let clients = Plan::outside_clients(&plan.deeds);
+        let clients = Plan::outside_clients(&plan.steps);
         let has_observers =
             Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Observers);
         let first_node = if has_observers { MAX_MEMBERS } else { 0 };
@@ -179,7 +179,7 @@ impl Procedures {
 
     fn run(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
         self.processes.is_due(hands, place);
-        hands.wishes.append(&mut self.book.borrow_mut().reports);
+        hands.instructions.append(&mut self.book.borrow_mut().reports);
     }
 
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {

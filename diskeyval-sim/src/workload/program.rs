@@ -213,7 +213,7 @@ pub struct Hands<'h, 'c> {
     pub(crate) conditions: &'h Conditions,
     pub(crate) choices: &'h mut Choices<'c>,
     pub(crate) next_ticket: &'h mut u64,
-    pub(crate) wishes: &'h mut Vec<Wish>,
+    pub(crate) instructions: &'h mut Vec<Instruction>,
 }
 
 /// The processes of a run, as far as a program sees them.
@@ -230,7 +230,7 @@ pub(crate) trait Machines {
 
 /// A request of the program to the simulator.
 #[derive(Clone, Debug)]
-pub(crate) enum Wish {
+pub(crate) enum Instruction {
     Ask {
         client: u64,
         node: usize,
@@ -371,7 +371,7 @@ impl Hands<'_, '_> {
             return None;
         }
         let ticket = self.ticket();
-        self.wishes.push(Wish::Ask { client, node, ticket, request, budget });
+        self.instructions.push(Instruction::Ask { client, node, ticket, request, budget });
         Some(ticket)
     }
 
@@ -386,7 +386,7 @@ impl Hands<'_, '_> {
             return None;
         }
         let ticket = self.ticket();
-        self.wishes.push(Wish::AskClient { client, ticket, request, budget });
+        self.instructions.push(Instruction::AskClient { client, ticket, request, budget });
         Some(ticket)
     }
 
@@ -408,14 +408,14 @@ fn bytes(of: impl AsRef<[u8]>) -> Bytes {
 impl<'c> Hands<'_, 'c> {
     /// Calls [`Program::wake`] after this time, whatever happens to the nodes.
     pub fn wake_in(&mut self, after: Duration, tag: u64) {
-        self.wishes.push(Wish::Wake { after, tag });
+        self.instructions.push(Instruction::Wake { after, tag });
     }
 
     /// Calls [`Program::wake_node`] after this time: a timer in the process of a node. It is lost
     /// if the process ends, and late if the process is paused. Does nothing if the node is down.
     pub fn wake_node_in(&mut self, node: usize, after: Duration, tag: u64) {
         if self.is_up(node) {
-            self.wishes.push(Wish::WakeNode { node, after, tag });
+            self.instructions.push(Instruction::WakeNode { node, after, tag });
         }
     }
 
@@ -450,7 +450,7 @@ impl<'c> Hands<'_, 'c> {
     /// it is used.
     pub fn say(&mut self, node: usize, text: impl FnOnce() -> String) {
         if self.told && node < self.nodes() {
-            self.wishes.push(Wish::Say { node, text: text() });
+            self.instructions.push(Instruction::Say { node, text: text() });
         }
     }
 

@@ -30,7 +30,7 @@ fn the_deliberate_bug_is_found_soon_and_shrunk() {
 
     let shrunk = sim().shrink(&failure.plan, careless).expect("it fails again");
     assert_eq!(shrunk.violation.rule, "DONE-ONCE");
-    assert!(shrunk.plan.deeds.len() <= 5, "{}", shrunk.plan);
+    assert!(shrunk.plan.steps.len() <= 5, "{}", shrunk.plan);
     let again = sim().run_plan(&shrunk.plan, &mut careless()).expect("a good plan");
     assert_eq!(again.violation, Some(shrunk.violation));
 }

@@ -18,8 +18,8 @@ fn with_wrong_clocks(seed: u64) -> Plan {
 /// Reads by lease instead.
 fn by_lease(mut plan: Plan) -> Plan {
     plan.setting.lease = true;
-    for deed in &mut plan.deeds {
-        if let What::Ask(ask) = &mut deed.what
+    for step in &mut plan.steps {
+        if let What::Ask(ask) = &mut step.what
             && ask.request == Request::Get
         {
             ask.request = Request::GetLease;

@@ -31,7 +31,7 @@ fn run<T: 'static, F: Future<Output = T> + 'static>(
     function: impl Fn(Cluster, Handle) -> F + 'static,
 ) -> Vec<T> {
     let text = format!(
-        "diskeyval schedule 1\nnodes 3\nhostile 40s\nheartbeat 100ms\ndelay 50us 150us\ndisk 50us \
+        "diskeyval schedule 2\nnodes 3\nhostile 40s\nheartbeat 100ms\ndelay 50us 150us\ndisk 50us \
          100us\nround-trip between n1 and n2 time {ab}ms\nround-trip between n1 and n3 time \
          {ac}ms\nround-trip between n2 and n3 time {bc}ms\n{lines}"
     );

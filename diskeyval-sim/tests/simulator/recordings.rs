@@ -13,10 +13,10 @@ use diskeyval_sim::plan::Plan;
 /// Runs three nodes, whose clocks begin anywhere, under the leader n1. Returns the timeline of
 /// their files.
 fn timeline(actions: &str) -> Timeline {
-    let settings =
-        "diskeyval schedule 1\nnoise 8\nnodes 3\nhostile 8s\ndelay 100us 500us\ndisk 100us 1ms";
+    let settings = "diskeyval schedule 2\nnoise 8\napplies-later\nnodes 3\nhostile 8s\ndelay 100us \
+                    500us\ndisk 100us 1ms";
     let schedule =
-        format!("{settings}\nat 1500ms transfer leader n1 group 0 for 1s strength 1\n{actions}");
+        format!("{settings}\nat 1500ms transfer leader/n2 for 1s to n1 any no\n{actions}");
     let (ran, recorded) = record(&Plan::parse(&schedule).expect("a schedule"));
     assert_eq!(ran.violation, None);
     let files = recorded.iter().map(|run| run.flight.to_bytes());
@@ -45,8 +45,8 @@ fn names(fault: &Incident) -> Vec<&str> {
 fn a_write_has_waited_for_a_stalled_disk() {
     // With one node down, the disk of the leader is needed.
     let timeline = timeline(
-        "at 2s crash n3 n3 group 0 for 4s strength 0
-        at 3s stalled-disk n1 n1 group 0 for 1300ms strength 0
+        "at 2s crash n3 for 4s
+        at 3s stalled-disk n1 for 1300ms
         at 3100ms client 1 asks n1 set k0 within 2s",
     );
     let slow = &timeline.slowest()[0];
@@ -63,8 +63,8 @@ fn a_write_has_waited_for_a_stalled_disk() {
 #[test]
 fn a_write_has_waited_for_the_stalled_disk_of_a_follower() {
     let timeline = timeline(
-        "at 2s crash n3 n3 group 0 for 4s strength 0
-        at 3s stalled-disk n2 n2 group 0 for 1300ms strength 0
+        "at 2s crash n3 for 4s
+        at 3s stalled-disk n2 for 1300ms
         at 3100ms client 1 asks n1 set k0 within 2s",
     );
     let slow = &timeline.slowest()[0];
@@ -78,9 +78,9 @@ fn a_write_has_waited_for_the_stalled_disk_of_a_follower() {
 #[test]
 fn a_leader_was_lost_by_a_one_way_cut() {
     for (cut, cause) in
-        [("mute n1 n1 group 0", Cause::Unheard), ("one-way n2 n1 group 110", Cause::Deaf)]
+        [("mute n1 for 2s", Cause::Unheard), ("one-way for 2s group 110", Cause::Deaf)]
     {
-        let timeline = timeline(&format!("at 3s {cut} for 2s strength 0"));
+        let timeline = timeline(&format!("at 3s {cut}"));
         let fault = only_fault(&timeline, 3_000);
         assert_eq!((&fault.cause, names(fault)), (&cause, vec!["n1", "n2", "n3"]), "{timeline}");
         let election = timeline
@@ -111,7 +111,7 @@ fn a_member_lags_because_its_processor_is_busy() {
         let writes = (0..10).map(move |write| {
             format!("at {}ms client 1 asks n1 set k0 within 2s\n", at + write * 20)
         });
-        [format!("at {at}ms freeze n3 n3 group 0 for 200ms strength 0\n")].into_iter().chain(writes)
+        [format!("at {at}ms freeze n3 for 200ms\n")].into_iter().chain(writes)
     });
     let timeline = timeline(&actions.collect::<String>());
     let fault = only_fault(&timeline, 3_000);
@@ -131,7 +131,7 @@ fn other_faults_of_a_leader_are_told_apart() {
         ("crash", Cause::Killed),
         ("stop", Cause::Stopped),
     ] {
-        let timeline = timeline(&format!("at 3s {fault} n1 n1 group 0 for 2s strength 0"));
+        let timeline = timeline(&format!("at 3s {fault} n1 for 2s"));
         let fault = only_fault(&timeline, 3_000);
         assert_eq!((&fault.cause, names(fault)[0]), (&cause, "n1"), "{timeline}");
         let election =
@@ -147,13 +147,13 @@ fn other_faults_of_a_leader_are_told_apart() {
 
 #[test]
 fn clocks_that_drift_apart_make_no_fault() {
-    let timeline = timeline("at 2s clock-rate n2 n2 group 0 for 5s strength 400");
+    let timeline = timeline("at 2s clock-rate n2 for 5s speed 900");
     assert_eq!(faults(&timeline), [], "{timeline}");
 }
 
 #[test]
 fn the_page_has_tables_and_picture_and_loads_nothing() {
-    let timeline = timeline("at 3s mute n1 n1 group 0 for 2s strength 0");
+    let timeline = timeline("at 3s mute n1 for 2s");
     let page = timeline.page(Some(Duration::from_secs(4)));
     for part in [
         "<h2>Elections</h2>",
@@ -180,7 +180,7 @@ fn headline(timeline: &Timeline) -> String {
 
 #[test]
 fn the_page_leads_with_the_time_without_a_leader() {
-    let crash = |node| format!("at 3s crash {node} {node} group 0 for 2s strength 0\n");
+    let crash = |node| format!("at 3s crash {node} for 2s\n");
     let all = headline(&timeline(&["n1", "n2", "n3"].map(crash).concat()));
     assert!(
         all.starts_with("No leader for 2.")
@@ -188,7 +188,7 @@ fn the_page_leads_with_the_time_without_a_leader() {
         "{all}"
     );
     // The fault lasts for seconds, and the election does not.
-    let one = headline(&timeline("at 3s freeze n1 n1 group 0 for 3s strength 0"));
+    let one = headline(&timeline("at 3s freeze n1 for 3s"));
     assert!(
         one.starts_with("No leader for ")
             && one.contains(" ms from ")
@@ -203,7 +203,7 @@ fn the_page_leads_with_the_time_without_a_leader() {
 
 #[test]
 fn a_pause_has_the_colour_of_the_legend() {
-    let page = timeline("at 3s freeze n2 n2 group 0 for 2s strength 0").page(None);
+    let page = timeline("at 3s freeze n2 for 2s").page(None);
     let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
         r#"<i class="fault paused""#,
@@ -217,9 +217,9 @@ fn a_pause_has_the_colour_of_the_legend() {
 #[test]
 fn a_request_that_waits_at_a_kill_is_drawn_as_waiting() {
     let timeline = timeline(
-        "at 3s isolate n1 n1 group 0 for 1s strength 0
+        "at 3s isolate n1 for 1s
         at 3010ms client 1 asks n1 set k0 within 2s
-        at 3200ms crash n1 n1 group 0 for 1s strength 0",
+        at 3200ms crash n1 for 1s",
     );
     assert!(timeline.page(None).contains(r#""kind":"waiting""#), "{timeline}");
 }

@@ -21,7 +21,7 @@ fn run<F: Future<Output = ()> + 'static>(
     function: impl Fn(Cluster, Handle) -> F + 'static,
 ) {
     let text = format!(
-        "diskeyval schedule 1\nexact\nnodes {nodes}\nhostile 15s\nelection-timeout \
+        "diskeyval schedule 2\nexact\nnodes {nodes}\nhostile 15s\nelection-timeout \
          500ms\nheartbeat 100ms\ndelay 10ms 10ms\ndisk 1us 1us\n"
     );
     let ended = Rc::new(RefCell::new(0));

@@ -113,7 +113,7 @@ fn every_stored_schedule_passes() {
         let why = text.lines().nth(1).is_some_and(|line| line.starts_with("# "));
         assert!(why, "{name}: below its first line stands what it has found, or what it exercises");
         // A schedule that needs many requests at once cannot be smaller.
-        assert!(read(&name).deeds.len() <= 410, "{name}: make it small by `cargo sim shrink`");
+        assert!(read(&name).steps.len() <= 410, "{name}: make it small by `cargo sim shrink`");
         if nth % crate::stride() == 0 && !repeats(LONG, &[]).contains(&name.as_str()) {
             replay(&name);
         }

@@ -9,7 +9,7 @@ use core::time::Duration;
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::plan::{Plan, Setting, What};
 use diskeyval_sim::run::{Wanted, run};
-use diskeyval_sim::strategies::{deeds, plans_with};
+use diskeyval_sim::strategies::{plans_with, steps};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{TestCaseResult, TestRunner};
@@ -51,10 +51,10 @@ proptest! {
 
     #[test]
     fn every_run_with_fixed_settings_is_linearizable(
-        deeds in deeds(&Setting { hostile: Duration::from_secs(4), ..Setting::plain(3) })
+        steps in steps(&Setting { hostile: Duration::from_secs(4), ..Setting::plain(3) })
     ) {
         let setting = Setting { hostile: Duration::from_secs(4), ..Setting::plain(3) };
-        is_linearizable(&Plan { setting, deeds })?;
+        is_linearizable(&Plan { setting, steps })?;
     }
 }
 
@@ -70,7 +70,7 @@ fn property_tests_draw_the_same_cases_in_each_run() {
 #[test]
 fn proptest_shrinks_plans_to_what_matters() {
     let writes =
-        |plan: &Plan| plan.deeds.iter().filter(|deed| matches!(deed.what, What::Ask(_))).count();
+        |plan: &Plan| plan.steps.iter().filter(|step| matches!(step.what, What::Ask(_))).count();
     let mut runner = TestRunner::deterministic();
     let mut tree = any::<Plan>().new_tree(&mut runner).expect("a plan");
     assert!(writes(&tree.current()) > 50);
@@ -80,7 +80,7 @@ fn proptest_shrinks_plans_to_what_matters() {
         more = if writes(&tree.current()) >= 3 { tree.simplify() } else { tree.complicate() };
     }
     let smallest = tree.current();
-    assert_eq!((smallest.deeds.len(), writes(&smallest)), (3, 3), "{smallest}");
+    assert_eq!((smallest.steps.len(), writes(&smallest)), (3, 3), "{smallest}");
     assert_eq!(
         (smallest.setting.noise, smallest.setting.torn, smallest.setting.steady),
         (0, 0, false)

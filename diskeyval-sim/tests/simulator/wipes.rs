@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 
 use diskeyval_sim::choice::Choices;
-use diskeyval_sim::faults::Fault;
+
 use diskeyval_sim::internal::notes::{Note, What as Happened};
 use diskeyval_sim::observe::Time;
-use diskeyval_sim::plan::{Ask, Deed, Disturbance, Plan, Request, Setting, Target, Targets, What};
+use diskeyval_sim::plan::{Action, Ask, Plan, Request, Setting, Step, Target, What};
 use diskeyval_sim::run::{Wanted, run};
 
 use crate::repeats::repeats;
@@ -28,11 +28,12 @@ const END: Duration = Duration::from_secs(6);
 fn canonical(nodes: usize) -> Plan {
     let mut setting = Setting::plain(nodes);
     // The checkers of clients and of the log still apply.
-    (setting.doomed, setting.hostile, setting.noise) = (true, END, 5);
+    (setting.doomed, setting.hostile) = (true, END);
+    setting.draw_noise(5);
     let ask = |at: Duration, node: usize, key: u64, request| {
         let ask =
             Ask { client: node as u64 + 1, node, key, request, budget: Duration::from_secs(2) };
-        Deed { at, what: What::Ask(ask) }
+        Step { at, what: What::Ask(ask) }
     };
     let requests = [
         Request::Set,
@@ -46,14 +47,14 @@ fn canonical(nodes: usize) -> Plan {
         let at = Duration::from_millis(400 + 50 * nth as u64);
         ask(at, nth % nodes, nth as u64 % 3, requests[nth % requests.len()])
     };
-    let mut deeds: Vec<Deed> = (0..24).map(nth).collect();
+    let mut steps: Vec<Step> = (0..24).map(nth).collect();
     for node in 0..nodes {
         for (later, request) in [(0, Request::Set), (300, Request::Get)] {
-            deeds.push(ask(AFTER + Duration::from_millis(later), node, node as u64 % 3, request));
+            steps.push(ask(AFTER + Duration::from_millis(later), node, node as u64 % 3, request));
         }
     }
-    deeds.sort_by_key(|deed| deed.at);
-    Plan { setting, deeds }
+    steps.sort_by_key(|step| step.at);
+    Plan { setting, steps }
 }
 
 /// Returns all times at which something happened, from the first time at which a node knew the
@@ -75,16 +76,10 @@ fn steps(plan: &Plan) -> Vec<Time> {
 fn lose(plan: &Plan, at: Time, victims: &[usize]) {
     let mut plan = plan.clone();
     for victim in victims {
-        let one = Target::Node(*victim);
-        let what = What::Disturb(Disturbance {
-            fault: Fault::Wipe,
-            nodes: Targets { one, other: one, group: 0 },
-            lasting: Duration::from_millis(100),
-            strength: 0,
-        });
-        plan.deeds.push(Deed { at: at.since(Time(0)), what });
+        let wipe = Action::Wipe { node: Target::Node(*victim).into() };
+        plan.steps.push(wipe.at(at.since(Time(0)), Duration::from_millis(100)));
     }
-    plan.deeds.sort_by_key(|deed| deed.at);
+    plan.steps.sort_by_key(|step| step.at);
     let (mut open, mut served, mut wiped, mut back) = (BTreeMap::new(), 0, 0, BTreeSet::new());
     let tell = |note: Note| match note.what {
         Happened::Ask { ticket, node, .. } if note.at >= Time(0) + AFTER => {
@@ -149,31 +144,27 @@ fn rolling_restarts_of_memory_nodes_lose_no_write() {
     let seconds = env::var("ROLLING_SECONDS")
         .map_or(repeats(100, 300), |seconds| seconds.parse().expect("a number"));
     let mut setting = Setting::plain(3);
-    (setting.memory, setting.hostile, setting.noise) = (true, Duration::from_secs(seconds), 11);
+    (setting.memory, setting.hostile) = (true, Duration::from_secs(seconds));
+    setting.draw_noise(11);
     let mut choices = Choices::from_seed(11);
-    let mut deeds = Vec::new();
+    let mut steps = Vec::new();
     for tenth in 10..seconds * 10 {
         let at = Duration::from_millis(tenth * 100 + choices.below(100));
         let request = *choices.pick(&[Request::Set, Request::Get, Request::Swap, Request::Create]);
         let (node, key) = (choices.place(3), choices.below(5));
         let budget = Duration::from_secs(2);
         let ask = Ask { client: node as u64 + 1, node, key, request, budget };
-        deeds.push(Deed { at, what: What::Ask(ask) });
+        steps.push(Step { at, what: What::Ask(ask) });
         if tenth % 20 == 0 {
-            let one = Target::Node(choices.place(3));
-            let what = What::Disturb(Disturbance {
-                fault: *choices.pick(&[Fault::Crash, Fault::Stop, Fault::Vanish]),
-                nodes: Targets { one, other: one, group: 0 },
-                lasting: Duration::from_millis(choices.between(10, 700)),
-                strength: 0,
-            });
-            deeds.push(Deed { at, what });
+            let node = Target::Node(choices.place(3)).into();
+            let ends = [Action::Crash { node }, Action::Stop { node }, Action::Vanish { node }];
+            steps.push(choices.pick(&ends).at(at, Duration::from_millis(choices.between(10, 700))));
         }
     }
-    deeds.sort_by_key(|deed| deed.at);
+    steps.sort_by_key(|step| step.at);
     let mut deaths = 0;
     let tell = |note: Note| deaths += usize::from(matches!(note.what, Happened::Crash { .. }));
-    let ran = run(&Plan { setting, deeds }, Wanted { notes: Some(Box::new(tell)), history: true });
+    let ran = run(&Plan { setting, steps }, Wanted { notes: Some(Box::new(tell)), history: true });
     assert_eq!(ran.violation, None);
     assert!(deaths as u64 > seconds / 4, "only {deaths} restarts");
 }

@@ -111,7 +111,7 @@ fn a_rule_of_the_program_is_checked_shrunk_and_can_be_ignored() {
     let fragile = || Ticker { fragile: true, ..Ticker::default() };
     let failure = short().hunt(0..10, fragile).expect("seeds").failure.expect("a crash");
     let shrunk = short().shrink(&failure.plan, fragile).expect("it fails again");
-    assert_eq!((shrunk.plan.deeds.len(), shrunk.violation.rule), (1, "NO-FALL"), "{}", shrunk.plan);
+    assert_eq!((shrunk.plan.steps.len(), shrunk.violation.rule), (1, "NO-FALL"), "{}", shrunk.plan);
     let text = shrunk.plan.to_string();
     let read = Plan::parse(&text).expect("its own text");
     let outcome = short().run_plan(&read, &mut fragile()).expect("a good plan");
@@ -122,7 +122,7 @@ fn a_rule_of_the_program_is_checked_shrunk_and_can_be_ignored() {
 }
 
 #[test]
-#[should_panic(expected = "diskeyval schedule 1")]
+#[should_panic(expected = "diskeyval schedule 2")]
 fn a_failing_test_prints_the_smallest_schedule() {
     short().assert_clean(0..10, || Ticker { fragile: true, ..Ticker::default() });
 }

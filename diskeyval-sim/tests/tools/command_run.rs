@@ -13,9 +13,8 @@ use crate::repeats::repeats;
 const SHORT: [&str; 5] = ["run", "--seed", "7", "--time", "2s"];
 
 /// A cluster that can have no leader: its messages take longer than an election timeout.
-const HOPELESS: &str = "diskeyval schedule 1\nnodes 3\nhostile 2s\ndelay 2s 2s\nat 300ms client 1 \
-                        asks n1 set k0 within 2s\nat 500ms crash n2 n1 group 0 for 100ms strength \
-                        0\n";
+const HOPELESS: &str = "diskeyval schedule 2\nnodes 3\nhostile 2s\ndelay 2s 2s\nat 300ms client 1 \
+                        asks n1 set k0 within 2s\nat 500ms crash n2 for 100ms\n";
 
 fn path(file: &Path) -> &str {
     file.to_str().expect("a plain path")
@@ -56,7 +55,7 @@ fn fixed_options_are_respected() {
     let plan = Plan::parse(&prints(0, &wished)).expect("a schedule");
     assert_eq!((plan.setting.nodes, plan.setting.hostile.as_millis()), (4, 1500));
     let faults =
-        |plan: &Plan| plan.to_string().lines().filter(|line| line.contains(" strength ")).count();
+        |plan: &Plan| plan.to_string().lines().filter(|line| line.contains(" for ")).count();
     let of = |names: &str| {
         prints(0, &["run", "--seed", "1", "--time", "60s", "--faults", names, "--plan"])
     };
@@ -146,7 +145,7 @@ fn no_history_is_written_if_a_new_cluster_is_forced() {
 #[test]
 fn a_faulty_line_is_quoted_as_short_text() {
     let line = format!("\x1b[2J{}\x07", "ä".repeat(50_000));
-    let schedule = file("escapes.schedule", &format!("diskeyval schedule 1\n{line}"));
+    let schedule = file("escapes.schedule", &format!("diskeyval schedule 2\n{line}"));
     let history = file("escapes.jsonl", r#"{"\u001b[2J":1}"#);
     for arguments in [["replay", path(&schedule)], ["check", path(&history)]] {
         let complaint = refuses(&arguments);
@@ -173,14 +172,10 @@ fn an_invalid_schedule_is_refused_with_a_remedy() {
     );
     for (name, lines, remedy) in [
         ("empty", "", "nothing in it"),
-        ("other", "hello", "line 1: a schedule begins with the line `diskeyval schedule 1`"),
+        ("other", "hello", "line 1: a schedule begins with the line `diskeyval schedule 2`"),
         ("word", "$\nnodes 3\ncluster 3", "line 3: `cluster 3` is not understood"),
         ("torn", "$\nnodes 3\nat 1s crash n1", "line 3: `crash n1` is nothing that can be done"),
-        (
-            "fault",
-            "$\nat 1s crahs n1 n2 group 0 for 1s strength 0",
-            "line 2: there is no fault \"crahs\"",
-        ),
+        ("fault", "$\nat 1s crahs n1 for 1s", "line 2: there is no fault \"crahs\""),
         (
             "verb",
             "$\nat 1s client 1 asks n1 got k0 within 2s",
@@ -198,10 +193,10 @@ fn an_invalid_schedule_is_refused_with_a_remedy() {
         ("upside-down", "$\ndelay 2s 1s", "the shorter first"),
         ("beat", "$\nheartbeat 200ms", "at most a third of the election timeout"),
         ("eternity", "$\nhostile 90000s", "at most a day"),
-        ("elsewhere", "$\nnodes 3\nat 1s crash n4 n1 group 0 for 1s strength 0", "say n1 to n3"),
+        ("elsewhere", "$\nnodes 3\nat 1s crash n4 for 1s", "say n1 to n3"),
     ] {
         let schedule =
-            file(&format!("bad-{name}.schedule"), &lines.replace('$', "diskeyval schedule 1"));
+            file(&format!("bad-{name}.schedule"), &lines.replace('$', "diskeyval schedule 2"));
         for command in [&["replay"][..], &["shrink", "--file"]] {
             let complaint = refuses(&[command, &[path(&schedule)]].concat());
             assert!(complaint.contains(remedy), "{name}: {complaint}");

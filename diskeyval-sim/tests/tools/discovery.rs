@@ -13,7 +13,7 @@ use crate::repeats::repeats;
 const FIRST: u64 = WITH_DISCOVERY.start;
 
 fn parse(lines: &str) -> Result<Plan, String> {
-    Plan::parse(&format!("diskeyval schedule 1\n{lines}\n")).map_err(|misread| misread.to_string())
+    Plan::parse(&format!("diskeyval schedule 2\n{lines}\n")).map_err(|misread| misread.to_string())
 }
 
 fn passes(plan: &Plan) -> Ran {

@@ -10,7 +10,7 @@ use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Wanted, run};
 
 /// One write on three nodes.
-const WRITE: &str = "diskeyval schedule 1
+const WRITE: &str = "diskeyval schedule 2
     # moves 200ms 201ms
     hostile 600ms
     election-timeout 120ms
@@ -81,13 +81,12 @@ fn a_violation_is_a_schedule_that_can_be_replayed_and_shrunk() {
 
 #[test]
 fn moves_have_names_in_a_schedule() {
-    let lines = "at 120ms time-out n2 n2 group 0 for 0s strength 0\nat 300ms hold n1 n2 group 0 \
-                 for 1ms strength 0\n";
+    let lines = "at 120ms time-out n2 for 0s\nat 300ms hold n1 for 1ms to n2\n";
     let plan =
-        Plan::parse(&format!("diskeyval schedule 1\nexact\nnoise 1\n{lines}")).expect("a schedule");
+        Plan::parse(&format!("diskeyval schedule 2\nexact\nnoise 1\n{lines}")).expect("a schedule");
     let text = plan.to_string();
     assert!(
-        plan.setting.is_exact() && text.contains("noise 1\nexact\n") && text.ends_with(lines),
+        plan.setting.exact && text.contains("noise 1\nexact\n") && text.ends_with(lines),
         "{text}"
     );
 }
@@ -102,18 +101,11 @@ fn a_short_timeout_changes_the_leader() {
         let line = trace.lines().find(|line| line.contains("is leader")).expect("a leader");
         line.split_whitespace().nth(1).expect("a node").to_owned()
     };
-    let frozen = "at 100ms freeze n1 n1 group 0 for 300ms strength 0";
+    let frozen = "at 100ms freeze n1 for 300ms";
     assert_eq!(leader(""), "n1");
     assert_eq!(leader(frozen), "n2");
-    assert_eq!(
-        leader(&format!("{frozen}\nat 130ms time-out n3 n3 group 0 for 0s strength 0")),
-        "n3"
-    );
-    assert_eq!(
-        leader(&format!("{frozen}\nat 110ms time-out n3 n3 group 0 for 0s strength 0")),
-        "n2",
-        "too early"
-    );
+    assert_eq!(leader(&format!("{frozen}\nat 130ms time-out n3 for 0s")), "n3");
+    assert_eq!(leader(&format!("{frozen}\nat 110ms time-out n3 for 0s")), "n2", "too early");
 }
 
 #[test]
@@ -122,5 +114,5 @@ fn an_impossible_scope_is_refused() {
     let why = Scope::new(plan, Duration::ZERO..Duration::from_secs(1)).expect_err("too long");
     assert!(why.contains("fault phase"), "{why}");
     assert!(Scope::parse(&WRITE.replace("201ms", "soon")).is_err());
-    assert!(Scope::parse(&format!("{WRITE}\nnoise 4294967296")).is_err());
+    assert!(Scope::parse(&format!("{WRITE}\nprograms")).is_err());
 }

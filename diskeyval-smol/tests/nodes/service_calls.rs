@@ -8,7 +8,9 @@ use std::time::Duration;
 use diskeyval_host::OpExt;
 use diskeyval_sim::testing::{Cluster, Test};
 use diskeyval_sim::{Sim, builder::Outcome, plan::Plan};
-use diskeyval_smol::{Added, AnyStore, Command, Error, Expect, Expiry, Node, Op, Read, Refusal};
+use diskeyval_smol::{
+    Added, AnyStore, Command, Error, Expect, Expiry, KeyRange, Node, Op, Read, Refusal,
+};
 use serde::{Deserialize, Serialize};
 
 const S: Duration = Duration::from_secs(1);
@@ -18,7 +20,7 @@ pub(crate) fn run<F: Future<Output = ()> + 'static>(
     lines: &str,
     body: impl FnOnce(Cluster) -> F,
 ) -> Outcome {
-    let plan = Plan::parse(&format!("diskeyval schedule 1\nnodes 3\ndelay 500us 1ms\n{lines}\n"))
+    let plan = Plan::parse(&format!("diskeyval schedule 2\nnodes 3\ndelay 500us 1ms\n{lines}\n"))
         .expect("a schedule");
     Sim::builder()
         .build()
@@ -228,22 +230,21 @@ fn only_the_holder_passes_the_check_of_a_lock() {
 
 #[test]
 fn a_registered_key_goes_and_returns_with_its_process() {
-    let outcome =
-        run("hostile 25s\nat 6s isolate n1 n1 group 1 for 10s strength 0", |cluster| async move {
-            cluster.on_each_node(|node: Node| async move {
-                node.register(format!("replica/{}", node.id()), "", S * 3)
-                    .await
-                    .expect("no refusal lasts");
-                assert_eq!(node.ended().await, Ok(()));
-            });
-            for (at, expected) in [(5, true), (15, false), (24, true)] {
-                cluster.sleep(S * at - cluster.now()).await;
-                let exists = cluster.on_leader(|node: Node| async move {
-                    node.readiness().await.and(node.exists("replica/n1").await)
-                });
-                assert_eq!(exists.await, Some(Ok(expected)), "at {at} s");
-            }
+    let outcome = run("hostile 25s\nat 6s isolate n1 for 10s", |cluster| async move {
+        cluster.on_each_node(|node: Node| async move {
+            node.register(format!("replica/{}", node.id()), "", S * 3)
+                .await
+                .expect("no refusal lasts");
+            assert_eq!(node.ended().await, Ok(()));
         });
+        for (at, expected) in [(5, true), (15, false), (24, true)] {
+            cluster.sleep(S * at - cluster.now()).await;
+            let exists = cluster.on_leader(|node: Node| async move {
+                node.readiness().await.and(node.exists("replica/n1").await)
+            });
+            assert_eq!(exists.await, Some(Ok(expected)), "at {at} s");
+        }
+    });
     assert!(outcome.passed(), "{outcome}");
 }
 
@@ -264,16 +265,72 @@ fn programs_have_the_limits_of_production_and_may_repeat_values() {
 }
 
 #[test]
-fn a_run_whose_writes_are_all_invalid_fails() {
+fn one_invalid_call_fails_the_run_and_is_named() {
+    fn fails(with: &str, call: impl AsyncFnOnce(Node) -> bool + 'static) {
+        let outcome = at_leader(async |node| {
+            node.set("plan", "free").await?;
+            assert!(call(node).await, "it is refused");
+            Ok(())
+        });
+        let violation = outcome.violation.expect(with);
+        assert!(violation.rule == "P3" && violation.what.contains(with), "{violation}");
+    }
+    let reversed = || KeyRange::between("b", "a");
+    fails("BadBatch", async |node| node.batch(Op::set("k", "1").within(0..=9)).await.is_err());
+
+    fails("TooLarge", async |node| node.set(vec![b'k'; 1 << 20], "").await.is_err());
+    fails("BadTtl", async |node| node.lease(S / 1000).await.is_err());
+    // These do not reach the engine.
+    fails("ReversedRange", async move |node| {
+        node.scan(reversed(), Read::Linearizable).await.is_err()
+    });
+    fails("ReversedRange", async move |node| node.watch(reversed()).await.is_err());
+    fails("ReversedRange", async move |node| {
+        node.transaction(|tx| tx.range(reversed())).await.is_err()
+    });
+}
+
+#[test]
+fn a_test_can_allow_invalid_calls() {
+    let test = |cluster: Cluster| async move {
+        cluster.recovered().await;
+        let call = |node: Node| async move { node.lease(S / 1000).await.is_err() };
+        assert_eq!(cluster.on_leader(call).await, Some(true));
+    };
+    let sim = || Sim::builder().nodes(1).faults([]).time(S);
+    assert!(!sim().run(&mut Test::new(test)).expect("possible").passed());
+    assert!(sim().without(["P3"]).run(&mut Test::new(test)).expect("possible").passed());
+}
+
+#[test]
+fn a_refusal_that_depends_on_the_keys_fails_no_run() {
     let outcome = at_leader(async |node| {
-        for _ in 0..20 {
-            _ = node.batch(Op::add("rate", 1).expires(S)).await;
-        }
+        node.set("count", "text").await?;
+        let added = node
+            .transaction(|tx| {
+                tx.add("count", 1);
+                Ok::<_, Error>(())
+            })
+            .await;
+        assert_matches!(added, Err(Error::Refused(Refusal::NotApplied { .. })));
         Ok(())
     });
-    assert_eq!(
-        (outcome.violation.as_ref().map(|it| it.rule), outcome.calls().refused),
-        (Some("P3"), 20),
-        "{outcome}"
-    );
+    assert!(outcome.passed(), "{outcome}");
+}
+
+#[test]
+fn without_faults_every_node_serves() {
+    let test = |cluster: Cluster| async move {
+        cluster.recovered().await;
+        let (served, has_served) = smol::channel::unbounded();
+        cluster.on_each_node(move |node: Node| {
+            let served = served.clone();
+            async move { _ = served.try_send(node.set("k", "").await) }
+        });
+        for _ in 0..3 {
+            has_served.recv().await.expect("no crash").expect("it serves");
+        }
+    };
+    let sim = Sim::builder().nodes(3).faults([]).time(S).build().expect("possible");
+    sim.assert_clean(0..12, || Test::new(test));
 }

@@ -118,10 +118,7 @@ fn the_manual_shows_the_test_of_a_service() {
     assert!(example.lines().count() <= 40);
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/src/simulate-your-program.md");
     let page = std::fs::read_to_string(page).expect("the manual");
-    assert!(
-        page.contains(example)
-            && page.contains(include_str!("../../../docs/simulated/clippy.toml"))
-    );
+    assert!(page.contains(example));
     assert!(page.contains(include_str!("../../../docs/simulated/config.toml")));
 }
 

@@ -21,7 +21,7 @@ fn failure<F: Future<Output = ()> + 'static>(
     body: impl FnOnce(Cluster) -> F,
 ) -> Option<String> {
     let plan =
-        Plan::parse(&format!("diskeyval schedule 1\nnodes 3\n{schedule}")).expect("a schedule");
+        Plan::parse(&format!("diskeyval schedule 2\nnodes 3\n{schedule}")).expect("a schedule");
     let outcome = Sim::builder().build().expect("possible").run_plan(&plan, &mut Test::new(body));
     outcome.expect("a possible plan").violation.map(|violation| violation.to_string())
 }
@@ -52,14 +52,14 @@ fn passes<F: Future<Output = ()> + 'static>(
     assert_eq!(failure(schedule, body), None);
 }
 
-const N2_IS_CUT_OFF: &str = "hostile 9s\nat 2s isolate n2 n1 group 0 for 5s strength 0\n";
+const N2_IS_CUT_OFF: &str = "hostile 9s\nat 2s isolate n2 for 5s\n";
 
 /// The leader rejects the first write during a transfer that fails.
 #[test]
 fn a_later_write_settles_a_dropped_one() {
-    let schedule = "noise 1358259325\nhostile 1010332us\ndelay 3418us 20ms\nlease\nmemory\nat \
-                    407178us slow-link n2 n3 group 0 for 83635us strength 57099\nat 482825us \
-                    transfer leader n2 group 111 for 1ms strength 49276\n";
+    let schedule = "noise 1358259325\napplies-later\nno-events\nall-upgrade\nhostile 1010332us\ndelay 3418us 20ms\nlease\nmemory\nat \
+                    407178us slow-link n2 for 83635us to n3 by 299ms\nat 482825us \
+                    transfer leader/n2 for 1ms to n2 any no\n";
     passes(schedule, 0, |store| async move {
         let key = store.id().to_string();
         for _ in 0..30 {
@@ -142,7 +142,7 @@ fn no_process_starves_in_its_updates() {
 
 fn update_from_five_processes(noise: u64) {
     passes(
-        &format!("noise {noise}\nhostile 10s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"),
+        &format!("noise {noise}\napplies-later\nhostile 10s\ndelay 2ms 3ms\ndisk 1ms 2ms\n"),
         2,
         |store| async move {
             store.sleep(SECOND).await;

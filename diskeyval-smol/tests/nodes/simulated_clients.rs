@@ -47,7 +47,7 @@ async fn graceful(client: Client, version: &str, log: Log) {
 
 #[test]
 fn a_deploy_replaces_each_replica_once() {
-    let log = noted("hostile 8s\nat 3s deploy-clients leader for 1s", |cluster, log| {
+    let log = noted("hostile 8s\nat 3s deploy-clients for 1s", |cluster, log| {
         let new = log.clone();
         let old = move |client| graceful(client, "old", log.clone());
         cluster
@@ -62,7 +62,7 @@ fn a_deploy_replaces_each_replica_once() {
 
 #[test]
 fn another_client_gets_sigterm_only_if_it_handles_signals() {
-    let schedule = "hostile 8s\nat 3s terminate-client leader for 0s client 0";
+    let schedule = "hostile 8s\nat 3s terminate-client for 0s client 0";
     let handling = noted(schedule, |cluster, log| {
         cluster.supervised().on_new_client(move |client| graceful(client, "it", log.clone()));
     });
@@ -99,9 +99,8 @@ fn a_replica_has_only_its_rights() {
 #[test]
 fn sigterm_keeps_a_plain_lease_for_as_long_as_it_was_promised() {
     for is_promised in [true, false] {
-        let outcome = run(
-            "hostile 8s\nat 4s terminate-client leader for 0s client 0",
-            |cluster| async move {
+        let outcome =
+            run("hostile 8s\nat 4s terminate-client for 0s client 0", |cluster| async move {
                 let service = move |client: Client| async move {
                     let (_signals, client) = (client.end_on_signals(), client.with_timeout(10 * S));
                     let lease = client.lease(60 * S).await.expect("a lease");
@@ -121,8 +120,7 @@ fn sigterm_keeps_a_plain_lease_for_as_long_as_it_was_promised() {
                 let is_there =
                     cluster.on_leader(|node: Node| async move { node.exists("app/shard").await });
                 assert_eq!(is_there.await, Some(Ok(is_promised)), "a second after the signal");
-            },
-        );
+            });
         assert!(outcome.passed(), "{outcome}");
     }
 }
@@ -156,6 +154,6 @@ fn a_transaction_with_too_many_round_trips_is_told_so() {
     assert_eq!(read_one_by_one(10, "hostile 8s"), "Ok(())");
     let refusal = read_one_by_one(1000, "hostile 8s");
     assert!(refusal.contains("round trips") && refusal.contains("is_temporary: true"), "{refusal}");
-    let outage = "hostile 8s\nat 2500ms power-cut n1 n1 group 111 for 4s strength 0";
+    let outage = "hostile 8s\nat 2500ms power-cut for 4s group 111 later 0s keeps any";
     assert_eq!(read_one_by_one(1000, outage), "no quorum");
 }

@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::mem::DropGuard;
 use std::rc::Rc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
 use diskeyval_sim::testing::{Cluster, Test, has_crashed};
@@ -13,7 +14,7 @@ use tokio::time::sleep;
 use crate::service_calls::run;
 
 const S: Duration = Duration::from_secs(1);
-const N1_CRASHES: &str = "hostile 5s\nat 2s crash n1 n1 group 1 for 1s strength 0";
+const N1_CRASHES: &str = "hostile 5s\nat 2s crash n1 for 1s";
 
 #[track_caller]
 fn passes(outcome: &Outcome) {
@@ -22,9 +23,9 @@ fn passes(outcome: &Outcome) {
 
 #[test]
 fn a_crash_runs_no_destructor_of_a_supervised_process() {
-    thread_local!(static DROPPED: Cell<u32> = const { Cell::new(0) });
+    static DROPPED: AtomicU32 = AtomicU32::new(0);
     async fn guarded() {
-        let _guard = DropGuard::new((), |()| DROPPED.set(DROPPED.get() + u32::from(has_crashed())));
+        let _guard = DropGuard::new((), |()| _ = DROPPED.fetch_add(has_crashed().into(), Relaxed));
         std::future::pending().await
     }
     passes(&run(N1_CRASHES, |cluster| async move {
@@ -36,9 +37,9 @@ fn a_crash_runs_no_destructor_of_a_supervised_process() {
             guarded()
         });
         cluster.recovered().await;
-        assert_eq!((first.take().expect("n1 has started").await, DROPPED.get()), (None, 0));
+        assert_eq!((first.take().expect("n1 has started").await, DROPPED.load(Relaxed)), (None, 0));
     }));
-    assert_eq!(DROPPED.get(), 4 * 3, "nothing has leaked");
+    assert_eq!(DROPPED.load(Relaxed), 4 * 3, "nothing has leaked");
 }
 
 #[test]
@@ -138,9 +139,7 @@ fn a_main_that_returns_after_a_signal_starts_again_with_a_new_node() {
 
 #[test]
 fn a_hung_program_keeps_its_lock_and_a_paused_one_loses_it() {
-    for (fault, is_lost) in
-        [("hang n1 for 8s", false), ("freeze n1 n1 group 1 for 8s strength 0", true)]
-    {
+    for (fault, is_lost) in [("hang n1 for 8s", false), ("freeze n1 for 8s", true)] {
         passes(&run(&format!("hostile 12s\nat 2s {fault}"), |cluster| async move {
             let (sender, receiver) = smol::channel::unbounded();
             cluster.on_each_node(move |node: Node| {

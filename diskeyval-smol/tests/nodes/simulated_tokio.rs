@@ -63,27 +63,24 @@ fn tasks_timers_and_channels_follow_the_clock_of_their_process() {
 #[test]
 fn tasks_pause_and_die_with_their_process() {
     for fault in ["freeze", "crash"] {
-        let outcome = run(
-            &format!("hostile 9s\nat 2s {fault} n1 n1 group 1 for 5s strength 0"),
-            |cluster| async move {
-                let ticks = Arc::new(AtomicU64::new(0));
-                let of_nodes = ticks.clone();
-                cluster.on_each_node(move |node: Node| {
-                    let ticks = of_nodes.clone();
-                    tokio::spawn(async move {
-                        while node.id().as_str() == "n1" {
-                            sleep(MS * 900).await;
-                            ticks.fetch_add(1, Ordering::Relaxed);
-                        }
-                    });
-                    async {}
+        let outcome = run(&format!("hostile 9s\nat 2s {fault} n1 for 5s"), |cluster| async move {
+            let ticks = Arc::new(AtomicU64::new(0));
+            let of_nodes = ticks.clone();
+            cluster.on_each_node(move |node: Node| {
+                let ticks = of_nodes.clone();
+                tokio::spawn(async move {
+                    while node.id().as_str() == "n1" {
+                        sleep(MS * 900).await;
+                        ticks.fetch_add(1, Ordering::Relaxed);
+                    }
                 });
-                sleep(MS * 6500).await;
-                assert_eq!(ticks.load(Ordering::Relaxed), 2);
-                sleep(MS * 2000).await;
-                assert!(ticks.load(Ordering::Relaxed) > 2);
-            },
-        );
+                async {}
+            });
+            sleep(MS * 6500).await;
+            assert_eq!(ticks.load(Ordering::Relaxed), 2);
+            sleep(MS * 2000).await;
+            assert!(ticks.load(Ordering::Relaxed) > 2);
+        });
         assert!(outcome.passed(), "{fault}: {outcome}");
     }
 }
@@ -94,10 +91,8 @@ fn a_panic_in_a_task_of_tokio_fails_the_run() {
 }
 
 #[tokio::test]
-async fn inside_another_runtime_only_a_use_of_tokio_fails() {
-    assert_fails(&on_each_node(|_| sleep(MS)), "not in a `#[tokio::test]`");
-    assert_fails(&on_each_node(|_| async { _ = tokio::spawn(async {}) }), "P2");
-    assert!(on_each_node(|node| async move { node.sleep(MS).await }).passed());
+async fn the_thread_of_a_run_is_outside_the_runtime_of_its_test() {
+    assert!(on_each_node(|_| async { tokio::spawn(sleep(MS)).await.expect("no panic") }).passed());
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn each_bug_is_found_by_default_and_needs_its_fault() {
         let is_of_rollout = ["terminate", "deploy"].contains(&fault);
         let is_cause =
             |line: String| line.contains(fault) || is_of_rollout && line.contains("discovery");
-        failure.plan.deeds.retain(|deed| !is_cause(deed.to_string()));
+        failure.plan.steps.retain(|step| !is_cause(step.to_string()));
         let without = sim.run_plan(&failure.plan, &mut test(true)).expect("possible");
         assert!(without.passed(), "without {fault}: {without}");
     }

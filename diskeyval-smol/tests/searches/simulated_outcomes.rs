@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use diskeyval_sim::Sim;
@@ -11,10 +12,14 @@ use diskeyval_smol::{AnyStore, Error, KeyRange, Node, Op, Read, Scan};
 
 const S: Duration = Duration::from_secs(1);
 
-thread_local!(static SEEN: RefCell<BTreeSet<String>> = const { RefCell::new(BTreeSet::new()) });
+static SEEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+fn seen() -> MutexGuard<'static, BTreeSet<String>> {
+    SEEN.lock().expect("no panic")
+}
 
 fn see(outcome: &str, has_occurred: bool) {
-    SEEN.with_borrow_mut(|seen| seen.extend(has_occurred.then(|| outcome.into())));
+    seen().extend(has_occurred.then(|| outcome.into()));
 }
 
 fn first_word(text: &str) -> String {
@@ -121,7 +126,7 @@ fn reach(sim: &Sim, mut missing: BTreeSet<String>) {
     assert!(!missing.is_empty(), "the manual has no such row");
     for seed in 0..300 {
         sim.assert_clean(seed..seed + 1, || Test::new(calls_everything));
-        SEEN.with_borrow(|seen| missing.retain(|outcome| !seen.contains(outcome)));
+        missing.retain(|outcome| !seen().contains(outcome));
         if missing.is_empty() {
             return;
         }
@@ -133,7 +138,7 @@ fn reach(sim: &Sim, mut missing: BTreeSet<String>) {
 fn default_runs_reach_every_outcome_that_needs_no_person() {
     reach(&Sim::builder().build().expect("possible"), listed("| by default |"));
     let at_quota = listed("`Builder::full_quota` |");
-    assert!(SEEN.take().is_disjoint(&at_quota));
+    assert!(std::mem::take(&mut *seen()).is_disjoint(&at_quota));
     reach(&Sim::builder().full_quota(true).build().expect("possible"), at_quota);
 }
 

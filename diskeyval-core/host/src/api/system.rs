@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::{Doubt, Instant, Read, Ticket, Versioned};
+use diskeyval_proto::{Doubt, Instant, Read, Refusal, Ticket, Versioned};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::api::handle::Promise;
@@ -34,6 +34,8 @@ pub struct System {
     pub rare_outcomes: Vec<String>,
     /// The writes that end as unknown, although they take their course.
     pub doubts: BTreeMap<Ticket, Doubt>,
+    /// Why a call was refused as invalid before it reached the driver.
+    pub invalid_call: Option<Refusal>,
     /// The reads that needed no message.
     pub(crate) local_reads: Vec<LocalRead>,
     /// Whether the simulator runs tasks in this process, and so also those of

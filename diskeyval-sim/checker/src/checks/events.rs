@@ -21,7 +21,7 @@ pub(crate) fn check(index: &Index<'_>) -> Vec<Violation> {
     if index.history.events().is_empty() {
         return Vec::new();
     }
-    let told = Told::new(index);
+    let told = EventIndex::new(index);
     let mut found = Vec::new();
     order_in_streams(index, &told, &mut found);
     agreement(index, &told, &mut found);
@@ -33,7 +33,7 @@ pub(crate) fn check(index: &Index<'_>) -> Vec<Violation> {
 }
 
 /// The events, indexed. Events are named by their positions in the history.
-struct Told<'h> {
+struct EventIndex<'h> {
     streams: BTreeMap<&'h str, Stream<'h>>,
     /// The first event of each change.
     changes: BTreeMap<Change<'h>, usize>,
@@ -66,8 +66,8 @@ impl Stream<'_> {
     }
 }
 
-impl<'h> Told<'h> {
-    fn new(index: &Index<'h>) -> Told<'h> {
+impl<'h> EventIndex<'h> {
+    fn new(index: &Index<'h>) -> EventIndex<'h> {
         let (mut streams, mut changes) = (BTreeMap::<_, Stream<'_>>::new(), BTreeMap::new());
         let mut values = BTreeMap::<_, BTreeMap<_, _>>::new();
         for at in 0..index.history.events().len() {
@@ -85,7 +85,7 @@ impl<'h> Told<'h> {
                     .or_insert(at);
             }
         }
-        Told { streams, changes, values }
+        EventIndex { streams, changes, values }
     }
 
     /// Returns the revision of a write that took effect, certainly or possibly, if it is known.
@@ -114,7 +114,7 @@ impl<'h> Told<'h> {
 }
 
 /// Revisions never decrease within a stream, and each change is there once.
-fn order_in_streams(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn order_in_streams(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     for (node, stream) in &told.streams {
         let mut keys = BTreeSet::new();
         for pair in stream.events.windows(2) {
@@ -138,7 +138,7 @@ fn order_in_streams(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violatio
 }
 
 /// The revision of a key is the same change on all nodes.
-fn agreement(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn agreement(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     for at in 0..index.history.events().len() {
         let event = index.event(at);
         let first = told.changes[&(event.revision, event.key.as_str())];
@@ -152,7 +152,7 @@ fn agreement(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
 
 /// A reported value was written by a write that was not refused, and took effect no more often than
 /// it was written.
-fn origins(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn origins(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     for (&(key, value), revisions) in &told.values {
         let shown = Quoted(value);
         let Some(&first) = revisions.values().next() else { continue };
@@ -183,7 +183,7 @@ fn origins(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
 }
 
 /// The revision in an answer is the one that nodes report.
-fn answers(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn answers(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     for at in 0..index.history.operations().len() {
         let operation = index.operation(at);
         let (revision, value) = match (operation.revision_written(), operation.revision_read()) {
@@ -215,7 +215,7 @@ fn answers(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
 }
 
 /// A change that one node reports is reported by every node whose stream includes its revision.
-fn missed_changes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn missed_changes(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     let written =
         |at| Some(((index.operation(at).revision_written()?, &index.operation(at).key[..]), at));
     let answered: BTreeMap<Change<'_>, usize> =
@@ -239,7 +239,7 @@ fn missed_changes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>
 }
 
 /// A write that was answered is reported by every node whose stream includes it.
-fn unreported_writes(index: &Index<'_>, told: &Told<'_>, found: &mut Vec<Violation>) {
+fn unreported_writes(index: &Index<'_>, told: &EventIndex<'_>, found: &mut Vec<Violation>) {
     let bounds = Bounds::new(index, told);
     let has_batches =
         told.changes.keys().zip(told.changes.keys().skip(1)).any(|(one, next)| one.0 == next.0);
@@ -291,7 +291,7 @@ struct Bounds {
 }
 
 impl Bounds {
-    fn new(index: &Index<'_>, told: &Told<'_>) -> Bounds {
+    fn new(index: &Index<'_>, told: &EventIndex<'_>) -> Bounds {
         let known = |at| Some((index.operation(at), told.revision_of(index, at)?));
         let known: Vec<(&Operation, u64)> =
             (0..index.history.operations().len()).filter_map(known).collect();

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::LONG_TIMEOUT;
 use super::remote::{Gone, Remote, tail};
-use super::words::{Ask, Found, Told, Trouble};
+use super::words::{Ask, Found, Reply, Trouble};
 use crate::processes::{Layout, Passage, Proxies, lock};
 
 /// Issues certificates.
@@ -111,7 +111,7 @@ impl Cluster {
         // time for the disk: much less than the limit.
         assert_eq!(
             node.ask(Ask::Stop, BUDGET),
-            Ok(Told::Stopped),
+            Ok(Reply::Stopped),
             "{} stops in order",
             name(which)
         );
@@ -168,7 +168,7 @@ impl Cluster {
 
     pub(super) fn status(&self, which: usize) -> Value {
         match self.node(which).ask(Ask::Status, BUDGET) {
-            Ok(Told::Status(status)) => status,
+            Ok(Reply::Status(status)) => status,
             other => {
                 panic!("{} tells no status: {other:?}: {}", name(which), tail(&self.log(which)))
             }
@@ -227,11 +227,11 @@ impl Cluster {
         until(&format!("{} commits a write", name(which)), || {
             let ask = Ask::Set { key: key.to_owned(), value: value.to_owned() };
             match self.node(which).ask(ask, BUDGET) {
-                Ok(Told::Written(Ok(Outcome::Set { revision: found }))) => {
+                Ok(Reply::Written(Ok(Outcome::Set { revision: found }))) => {
                     revision = found;
                     true
                 }
-                Ok(Told::Written(Err(_))) => false,
+                Ok(Reply::Written(Err(_))) => false,
                 other => panic!(
                     "{} answers a write by {other:?}: {}",
                     name(which),
@@ -247,11 +247,11 @@ impl Cluster {
         let mut answer = None;
         until(&format!("{} answers a read", name(which)), || {
             match self.node(which).ask(Ask::Get { key: key.to_owned() }, BUDGET) {
-                Ok(Told::Read(Ok(found))) => {
+                Ok(Reply::Read(Ok(found))) => {
                     answer = found;
                     true
                 }
-                Ok(Told::Read(Err(Trouble::Refused(_)))) => false,
+                Ok(Reply::Read(Err(Trouble::Refused(_)))) => false,
                 other => panic!(
                     "{} answers a read by {other:?}: {}",
                     name(which),
@@ -271,7 +271,7 @@ impl Cluster {
     pub(super) fn view(&self, which: usize) -> BTreeMap<String, Found> {
         self.get(which, "");
         match self.node(which).ask(Ask::View, BUDGET) {
-            Ok(Told::View(view)) => view,
+            Ok(Reply::View(view)) => view,
             other => panic!("{} shows no view: {other:?}", name(which)),
         }
     }
@@ -323,7 +323,7 @@ pub(super) fn until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 /// Returns whether a node has ended before it answered.
-pub(super) fn is_gone(answer: &Result<Told, Gone>) -> bool {
+pub(super) fn is_gone(answer: &Result<Reply, Gone>) -> bool {
     *answer == Err(Gone)
 }
 

@@ -8,17 +8,17 @@ use diskeyval_core::Outcome;
 
 use super::cluster::{BUDGET, Cluster, name, until};
 use super::remote::Gone;
-use super::words::{Ask, Told, Trouble};
+use super::words::{Ask, Reply, Trouble};
 
 /// A write to a key that no other client uses, and its outcome.
 #[derive(Debug)]
 struct Write {
     key: String,
-    fate: Fate,
+    fate: WriteOutcome,
 }
 
 #[derive(Debug)]
-enum Fate {
+enum WriteOutcome {
     Committed(u64),
     Refused,
     Unknown,
@@ -93,15 +93,15 @@ fn write(cluster: &Cluster, reins: &Reins, node: usize, writer: usize) -> Vec<Wr
         let key = format!("load-{node}-{writer}-{}", done.len());
         let answer = remote.ask(Ask::Set { key: key.clone(), value: key.clone() }, BUDGET);
         let fate = match answer {
-            Ok(Told::Written(Ok(Outcome::Set { revision }))) => {
+            Ok(Reply::Written(Ok(Outcome::Set { revision }))) => {
                 reins.committed.fetch_add(1, Ordering::Relaxed);
-                Fate::Committed(revision)
+                WriteOutcome::Committed(revision)
             }
-            Ok(Told::Written(Err(Trouble::Refused(_)))) => Fate::Refused,
-            Ok(Told::Written(Err(Trouble::Unknown(_)))) | Err(Gone) => Fate::Unknown,
+            Ok(Reply::Written(Err(Trouble::Refused(_)))) => WriteOutcome::Refused,
+            Ok(Reply::Written(Err(Trouble::Unknown(_)))) | Err(Gone) => WriteOutcome::Unknown,
             other => panic!("{} answers a write by {other:?}", name(node)),
         };
-        if !matches!(fate, Fate::Committed(_)) {
+        if !matches!(fate, WriteOutcome::Committed(_)) {
             // Do not retry at once after a refusal.
             thread::sleep(Duration::from_millis(5));
         }
@@ -119,7 +119,7 @@ impl Ledger {
             for Write { key, fate } in &self.0 {
                 let found = view.get(key);
                 match fate {
-                    Fate::Committed(revision) => {
+                    WriteOutcome::Committed(revision) => {
                         let found =
                             found.unwrap_or_else(|| panic!("{} has lost {key}", name(node)));
                         assert_eq!(
@@ -129,8 +129,10 @@ impl Ledger {
                             name(node)
                         );
                     }
-                    Fate::Refused => assert_eq!(found, None, "{key} was refused, and is there"),
-                    Fate::Unknown => {}
+                    WriteOutcome::Refused => {
+                        assert_eq!(found, None, "{key} was refused, and is there")
+                    }
+                    WriteOutcome::Unknown => {}
                 }
             }
         }

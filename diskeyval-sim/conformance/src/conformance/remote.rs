@@ -11,7 +11,7 @@ use diskeyval_core::Config;
 
 use super::LONG_TIMEOUT;
 use super::served::{CYCLE, PART, SERVE};
-use super::words::{Ask, Told};
+use super::words::{Ask, Reply};
 use crate::processes::Child;
 
 pub(super) struct Remote {
@@ -31,7 +31,7 @@ impl Remote {
 
     /// Sends a request and waits for the answer. Panics if there is none, so every case checks that
     /// each request is answered.
-    pub(super) fn ask(&self, ask: Ask, budget: Duration) -> Result<Told, Gone> {
+    pub(super) fn ask(&self, ask: Ask, budget: Duration) -> Result<Reply, Gone> {
         let what = format!("{:.80}", format!("{ask:?}"));
         match self.begin(ask, budget).recv_timeout(budget + LONG_TIMEOUT) {
             Ok(told) => Ok(told),
@@ -43,7 +43,7 @@ impl Remote {
     }
 
     /// Sends a request without waiting.
-    pub(super) fn begin(&self, ask: Ask, budget: Duration) -> Receiver<Told> {
+    pub(super) fn begin(&self, ask: Ask, budget: Duration) -> Receiver<Reply> {
         self.child.ask(&(budget, ask))
     }
 

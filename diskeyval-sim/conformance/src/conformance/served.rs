@@ -8,7 +8,7 @@ use std::{env, thread};
 use diskeyval_core::{Answer, Config, Standing};
 
 use super::leftovers::left;
-use super::words::{Ask, Told};
+use super::words::{Ask, Reply};
 use super::{Adapter, LONG_TIMEOUT, Node};
 use crate::processes::{Request, answer, lock, report, requests};
 
@@ -68,10 +68,10 @@ fn respond(node: &impl Node, request: Request<(Duration, Ask)>, open: &Open) {
             // All earlier requests have an answer by now, or get one now: a node that has ended
             // must not leave any request waiting.
             open.wait_for_the_others();
-            Told::Stopped
+            Reply::Stopped
         }
         Some(request) => node.ask(request, budget).into(),
-        None => Told::Strange("this cannot be asked".into()),
+        None => Reply::Strange("this cannot be asked".into()),
     };
     answer(number, &told);
     if stops {

@@ -29,7 +29,7 @@ pub(super) enum Ask {
 
 /// An answer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) enum Told {
+pub(super) enum Reply {
     Written(Result<Outcome, Trouble>),
     Read(Result<Option<Found>, Trouble>),
     View(BTreeMap<String, Found>),
@@ -89,25 +89,25 @@ impl Ask {
     }
 }
 
-impl From<Answer> for Told {
-    fn from(answer: Answer) -> Told {
+impl From<Answer> for Reply {
+    fn from(answer: Answer) -> Reply {
         match answer {
-            Answer::Written(result) => Told::Written(result.map_err(Trouble::from)),
-            Answer::Read(result) => Told::Read(
+            Answer::Written(result) => Reply::Written(result.map_err(Trouble::from)),
+            Answer::Read(result) => Reply::Read(
                 result.map(|found| found.as_ref().map(Found::from)).map_err(Trouble::from),
             ),
             Answer::View(view) => {
-                Told::View(view.iter().map(|(key, found)| (text(key), found.into())).collect())
+                Reply::View(view.iter().map(|(key, found)| (text(key), found.into())).collect())
             }
             Answer::Status(status) => match serde_json::to_value(&status) {
-                Ok(status) => Told::Status(status),
-                Err(error) => Told::Strange(error.to_string()),
+                Ok(status) => Reply::Status(status),
+                Err(error) => Reply::Strange(error.to_string()),
             },
-            Answer::Snapshot(result) => Told::Snapshot(result.map_err(Trouble::from)),
-            Answer::Transferred(result) => Told::Transferred(result.map_err(Trouble::from)),
-            Answer::MembersChanged(result) => Told::MembersChanged(result.map_err(Trouble::from)),
-            Answer::Stopped => Told::Stopped,
-            other => Told::Strange(format!("{other:?}")),
+            Answer::Snapshot(result) => Reply::Snapshot(result.map_err(Trouble::from)),
+            Answer::Transferred(result) => Reply::Transferred(result.map_err(Trouble::from)),
+            Answer::MembersChanged(result) => Reply::MembersChanged(result.map_err(Trouble::from)),
+            Answer::Stopped => Reply::Stopped,
+            other => Reply::Strange(format!("{other:?}")),
         }
     }
 }

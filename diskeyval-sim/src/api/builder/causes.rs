@@ -17,10 +17,10 @@ use diskeyval_proto::internal::SmallSet;
 use super::{Calls, Outcome, Sim, progress};
 use crate::rules::invariants::RULES;
 use crate::scenario::run::Ran;
-use crate::schedule::plan::{Deed, Plan, Rest, Setting};
-use crate::schedule::steps::{Discovery, Step, StepKind};
+use crate::schedule::plan::{Action, Plan, Rest, Setting, Step};
+use crate::schedule::variants::Discovery;
 use crate::search::shrink::{Shrunk, shrink_by};
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::program::Program;
 
 /// The tries for each plan.
@@ -43,10 +43,11 @@ impl Sim {
     /// Returns the settings to repeat a failure with. Where a test was stuck, they do not wait
     /// again whether it only sleeps.
     pub(super) fn to_repeat(&self, violation: &Violation, calls: &Calls) -> Sim {
-        let slept = u32::try_from(calls.slept.as_secs()).ok().filter(|_| violation.rule == "P1");
+        let slept =
+            u32::try_from(calls.slept.as_secs()).ok().filter(|_| violation.rule == Rule::P1);
         Sim {
             patience: (self.patience.0, slept.unwrap_or(u32::MAX).min(self.patience.1)),
-            checks_store: RULES.iter().any(|(rule, _)| *rule == violation.rule),
+            checks_store: RULES.iter().any(|(rule, _)| violation.rule == *rule),
             ..self.clone()
         }
     }
@@ -58,19 +59,14 @@ impl Sim {
         failure: &Outcome,
         mut fresh: impl FnMut() -> P,
     ) -> Option<Plan> {
-        let violation = failure.violation.as_ref().filter(|it| it.rule == "assert")?;
+        let violation = failure.violation.as_ref().filter(|it| it.rule == Rule::Assert)?;
         let tries = STALLED.min(self.tries) / tries_of(failure.simulated);
         let plans = |count| (1..=count).map(|nth| self.plan(failure.seed.wrapping_add(nth)));
         let without_faults = plans(tries / 3).map(|plan| Plan {
-            deeds: plan
-                .deeds
-                .iter()
-                .filter(|deed| kind_of(deed, &plan).is_none())
-                .cloned()
-                .collect(),
+            steps: plan.steps.iter().filter(|step| kind_of(step).is_none()).cloned().collect(),
             setting: Setting { rest: Rest::Fine, reshape: None, late: Vec::new(), ..plan.setting },
         });
-        let has_few = |plan: &Plan| plan.deeds.len() <= FEW_FAULTS;
+        let has_few = |plan: &Plan| plan.steps.len() <= FEW_FAULTS;
         without_faults
             .chain(plans(if has_few(&failure.plan) { 0 } else { tries }).filter(has_few))
             .find(|plan| {
@@ -80,22 +76,17 @@ impl Sim {
     }
 }
 
-fn kind_of(deed: &Deed, plan: &Plan) -> Option<&'static str> {
-    match Step::of(deed, &plan.setting)?.what {
-        StepKind::Fault(injection) => Some(injection.name),
-        StepKind::Ask(_) => None,
-    }
+fn kind_of(step: &Step) -> Option<&'static str> {
+    step.action().map(Action::kind)
 }
 
 fn kinds_of(plan: &Plan) -> Vec<&'static str> {
-    Vec::from_iter(
-        plan.deeds.iter().filter_map(|deed| kind_of(deed, plan)).collect::<SmallSet<_>>(),
-    )
+    Vec::from_iter(plan.steps.iter().filter_map(kind_of).collect::<SmallSet<_>>())
 }
 
 /// Returns the rule, and the place of a panic.
 fn identity(violation: &Violation) -> (&'static str, Option<String>) {
-    let place = violation.what.split(": ").next().filter(|_| violation.rule == "assert");
+    let place = violation.what.split(": ").next().filter(|_| violation.rule == Rule::Assert);
     (violation.rule, place.map(Into::into))
 }
 
@@ -108,13 +99,13 @@ pub(super) fn shrink(
 ) -> Option<Shrunk> {
     let wanted = identity(first.violation.as_ref()?);
     let (mut tried, spent, mut left, all) =
-        (0_u64, Cell::new(0), plan.deeds.len(), plan.deeds.len());
+        (0_u64, Cell::new(0), plan.steps.len(), plan.steps.len());
     let stalls_at = Cell::new(STALLED);
     let mut run = |plan: &Plan| {
         let mut ran = run(plan);
         ran.violation.take_if(|found| identity(found) != wanted);
-        if ran.violation.is_some() && plan.deeds.len() < left {
-            left = plan.deeds.len();
+        if ran.violation.is_some() && plan.steps.len() < left {
+            left = plan.steps.len();
             stalls_at.set(spent.get() + STALLED);
         }
         if tried.is_multiple_of(25) {
@@ -128,10 +119,10 @@ pub(super) fn shrink(
         ran
     };
     // Keeps no fault at first, and then bisects.
-    let (mut best, mut low, mut high) = ((plan.clone(), first), 0, plan.deeds.len());
+    let (mut best, mut low, mut high) = ((plan.clone(), first), 0, plan.steps.len());
     while low < high && spent.get() < tries / 2 {
         let (middle, mut early) = (if low == 0 { 0 } else { low.midpoint(high) }, plan.clone());
-        early.deeds.extract_if(middle.., |deed| kind_of(deed, plan).is_some()).for_each(drop);
+        early.steps.extract_if(middle.., |step| kind_of(step).is_some()).for_each(drop);
         match run(&early) {
             ran if ran.violation.is_some() => (best, high) = ((early, ran), middle),
             _ => low = middle + 1,
@@ -144,9 +135,11 @@ pub(super) fn shrink(
         .filter(|kinds| !kinds.is_empty() && spent.get() < stalls_at.get().min(tries / 2))
     {
         let mut fewer = best.0.clone();
-        fewer.deeds.retain(|deed| kind_of(deed, plan).is_none_or(|kind| !kinds.contains(&kind)));
+        fewer.steps.retain(|step| kind_of(step).is_none_or(|kind| !kinds.contains(&kind)));
         let failure = (0..NOISES).find_map(|nth| {
-            fewer.setting.noise = best.0.setting.noise ^ nth;
+            if nth > 0 {
+                fewer.setting.draw_noise(best.0.setting.noise ^ nth);
+            }
             Some(run(&fewer)).filter(|ran| ran.violation.is_some())
         });
         match failure {

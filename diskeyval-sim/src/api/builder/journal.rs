@@ -8,6 +8,7 @@ use diskeyval_proto::text::escape;
 use xxhash_rust::xxh3::Xxh3Default;
 
 use crate::trace::observe::{Checker, Time, Violation};
+use crate::workload::libraries::OTHER_VALUES;
 use crate::workload::story::seconds;
 use crate::workload::tasks::{Place, changed_keys};
 
@@ -52,11 +53,9 @@ impl Journal {
         });
         let other = if one == other { "that call had other values" } else { &other };
         Some(format!(
-            "The seed does not repeat. In one run, {one}; in the next, {other}. Other keys or \
-             values come from the system's random numbers or time (use `node.random_id()` and \
-             `node.time_of_day()`), or from the order of a `HashMap`. Another order of calls \
-             comes from `select!` or a `watch` channel of tokio (build with RUSTFLAGS=\"--cfg \
-             tokio_unstable\", or say `biased;`)."
+            "The seed does not repeat. In one run, {one}; in the next, {other}. {OTHER_VALUES} \
+             Another order of calls comes from `select!` or a `watch` channel of tokio (build with \
+             RUSTFLAGS=\"--cfg tokio_unstable\", or say `biased;`)."
         ))
     }
 }

@@ -11,7 +11,7 @@ use std::time::Instant;
 use diskeyval_sim::internal::notes::Note;
 use diskeyval_sim::internal::picture::{Title, Verdict, draw};
 use diskeyval_sim::lines;
-use diskeyval_sim::plan::{Plan, What};
+use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::args::LookArgs;
@@ -46,16 +46,11 @@ pub(crate) fn look(
 fn faults(plan: &Plan, ran: &Ran) -> String {
     let mut unclaimed: BTreeMap<String, u64> = ran.coverage.rows().into_iter().collect();
     let (mut happened, mut omitted) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
-    for deed in &plan.deeds {
-        let line = deed.to_string();
-        let ["at", _, name, ..] = line.split(' ').collect::<Vec<_>>()[..] else { continue };
+    for step in &plan.steps {
+        let Some(action) = step.action() else { continue };
         // A variant, such as `hold`, is counted with its fault. A fault that has no row has no
         // condition either.
-        let row = match &deed.what {
-            What::Ask(_) => continue,
-            What::Disturb(disturbance) => disturbance.fault.name(),
-            _ => name,
-        };
+        let (name, row) = (action.name(), action.kind());
         let has_happened = unclaimed
             .get_mut(&format!("fault: {row}"))
             .is_none_or(|count| std::mem::replace(count, count.saturating_sub(1)) > 0);

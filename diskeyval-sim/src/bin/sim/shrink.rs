@@ -44,8 +44,8 @@ pub(crate) fn shrink_plan(
     };
     let head = format!(
         "# {} of {} actions are left after {} tries\n# violated: {}\n",
-        shrunk.plan.deeds.len(),
-        plan.deeds.len(),
+        shrunk.plan.steps.len(),
+        plan.steps.len(),
         shrunk.tried,
         shrunk.violation
     );

@@ -10,7 +10,19 @@ use diskeyval_core::FileName;
 use super::file::{File, SECTOR};
 use super::{Disk, Extent};
 use crate::schedule::choice::Choices;
-use crate::schedule::steps::Harm;
+
+/// A kind of damage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Harm {
+    /// One bit is flipped.
+    Flip,
+    /// A sector is filled with zeros.
+    Zero,
+    /// A write went to another sector, and its own sector still holds the zeros from before.
+    Misdirect,
+    /// A file is missing.
+    Lose,
+}
 
 /// How many places are tried before no damage is done.
 const ATTEMPTS: usize = 16;

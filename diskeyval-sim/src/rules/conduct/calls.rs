@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::Answer;
 
 use super::Checked;
-use crate::trace::observe::{Time, Violation};
+use crate::trace::observe::{Rule, Time, Violation};
 
 /// Checks the answer to a write of a client that was connected to a node that went on running. The
 /// write has to succeed if a healthy majority has had one leader throughout its second half, which
@@ -20,7 +20,7 @@ pub(crate) fn check_call(
     match answer {
         Answer::Batched(Err(error)) if led_since.is_some_and(|since| since <= half_time) => {
             Err(Violation::new(
-                "C7",
+                Rule::C7,
                 format!(
                     "a healthy majority has a leader, and a write of c{client} ends as {error}"
                 ),
@@ -37,7 +37,7 @@ pub(crate) fn check_lost_lease(client: u64, ttl: Duration, outage: Duration) -> 
         return Ok(());
     }
     Err(Violation::new(
-        "C7",
+        Rule::C7,
         format!("c{client} has lost a lease of {ttl:?}, after an outage of {outage:?}"),
     ))
 }

@@ -5,7 +5,7 @@ use diskeyval_core::{CloseReason, NodeId};
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// A process that keeps to the protocol.
 #[derive(Clone, Copy)]
@@ -56,7 +56,7 @@ pub(crate) fn check_close(
         return Ok(());
     }
     Err(Violation::new(
-        "L2",
+        Rule::L2,
         format!("{} closes a valid connection to {}: {why}", one.name(), other.name()),
     ))
 }
@@ -73,5 +73,5 @@ pub(crate) fn check_replacement(node: usize, member: usize, has_other: bool) -> 
         name(node),
         name(member)
     );
-    Err(Violation::new("L3", what))
+    Err(Violation::new(Rule::L3, what))
 }

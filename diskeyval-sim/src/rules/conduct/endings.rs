@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use diskeyval_core::Instant;
 
-use crate::schedule::steps::Grace;
+use crate::schedule::variants::Grace;
 
 /// The longest quiet after which a temporary voter is overdue, if the rest is a minority.
 const MINORITY_QUIET: Duration = Duration::from_secs(5);

@@ -6,7 +6,7 @@ use diskeyval_proto::internal::SmallMap;
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::{Turn, Violation};
+use crate::trace::observe::{Rule, Turn, Violation};
 
 #[derive(Clone, Default, Hash)]
 pub(crate) struct Inits {
@@ -28,7 +28,7 @@ impl Inits {
         let node = name(turn.node);
         if turn.vitals.last.index.0 > 0 && needs_permission && !self.is_permitted {
             return Err(Violation::new(
-                "I1",
+                Rule::I1,
                 format!("{node} has a log, although no operator asks for a cluster"),
             ));
         }
@@ -39,7 +39,7 @@ impl Inits {
         self.clusters.insert(turn.node, own);
         match self.clusters.iter().find(|(_, cluster)| **cluster != own) {
             Some((other, _)) => Err(Violation::new(
-                "I2",
+                Rule::I2,
                 format!("{node} and {} are in two clusters", name(*other)),
             )),
             None => Ok(()),

@@ -9,7 +9,7 @@ use diskeyval_proto::inspect::{Ear, Vitals};
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The answers to requests.
 const ANSWERS: &[&str] = &[
@@ -76,7 +76,7 @@ impl Intruders {
             return Ok(());
         }
         Err(Violation::new(
-            "R1",
+            Rule::R1,
             format!("{} has not closed a connection, although {text}", name(victim)),
         ))
     }
@@ -96,7 +96,7 @@ impl Intruders {
             "{victim} has kept a connection open for {waited:?}, although {text}: the limit is \
              {within:?}"
         );
-        Err(Violation::new("R1", what))
+        Err(Violation::new(Rule::R1, what))
     }
 
     /// Checks what a node sends to a peer: only its hello, that the member of the certificate was
@@ -111,7 +111,7 @@ impl Intruders {
             {
                 let what =
                     format!("{} sends `{word}` to a Byzantine peer, although {text}", name(victim));
-                return Err(Violation::new("R5", what));
+                return Err(Violation::new(Rule::R5, what));
             }
         }
         Ok(())
@@ -139,7 +139,7 @@ impl Intruders {
                 "the leader {} enters term {term} because of a message from a non-member",
                 name(node)
             );
-            return Err(Violation::new("R5", what));
+            return Err(Violation::new(Rule::R5, what));
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use diskeyval_proto::inspect::Members;
 
 use super::{Checked, MAX_PATIENCE};
 use crate::trace::notes::name;
-use crate::trace::observe::{Turn, Violation};
+use crate::trace::observe::{Rule, Turn, Violation};
 
 #[derive(Clone, Hash)]
 pub(crate) struct Leaders {
@@ -84,7 +84,10 @@ fn check_step_down(turn: &Turn<'_>, id: &NodeId) -> Checked {
         members.outgoing.is_empty() && matches!(&members.seats[..], [(voter, _)] if voter == id)
     };
     if turn.engine.members().is_some_and(is_sole_voter) {
-        return Err(Violation::new("V6", format!("the sole voter {} steps down", name(turn.node))));
+        return Err(Violation::new(
+            Rule::V6,
+            format!("the sole voter {} steps down", name(turn.node)),
+        ));
     }
     Ok(())
 }
@@ -110,7 +113,7 @@ impl Node {
             "the leader {leader} has refused writes for {lasting:?} because of a transfer of \
              leadership"
         );
-        Err(Violation::new("V9", what))
+        Err(Violation::new(Rule::V9, what))
     }
 
     /// Checks that a leader has contact with a majority of the voters, whatever other nodes it has
@@ -144,6 +147,6 @@ impl Node {
             name(turn.node),
             voters.len()
         );
-        Err(Violation::new("V6", what))
+        Err(Violation::new(Rule::V6, what))
     }
 }

@@ -8,7 +8,7 @@ use diskeyval_proto::internal::SmallMap;
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Violation};
+use crate::trace::observe::{Rule, Time, Violation};
 
 /// More dials than this to one peer are too many. An exponential back-off needs about a dozen, and
 /// a link that works for a while resets the back-off.
@@ -66,7 +66,7 @@ impl Recent {
         }
         let (who, why) = timer();
         Err(Violation::new(
-            "V7",
+            Rule::V7,
             format!("{who} sets {WAKES} timers within {WAKES_WITHIN:?}, for {why:?}"),
         ))
     }
@@ -106,7 +106,7 @@ impl Pace {
             name(node),
             name(to)
         );
-        Err(Violation::new("V7", what))
+        Err(Violation::new(Rule::V7, what))
     }
 
     /// Checks that a node does not set timers for times that have passed, again and again.
@@ -136,7 +136,7 @@ impl Pace {
         }
         let node = name(node);
         Err(Violation::new(
-            "V7",
+            Rule::V7,
             format!("{node} retries on its full disk {REFUSALS} times within {REFUSALS_WITHIN:?}"),
         ))
     }

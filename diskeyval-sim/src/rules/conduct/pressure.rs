@@ -11,7 +11,7 @@ use diskeyval_proto::inspect::{Claim, Word};
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Turn, Violation};
+use crate::trace::observe::{Rule, Time, Turn, Violation};
 
 /// The other messages that leave together with chunks.
 const SMALL_MESSAGES: usize = 8 << 10;
@@ -75,7 +75,7 @@ impl Pressure {
             if last.index < before {
                 let (node, older) = (name(node), last.index);
                 return Err(Violation::new(
-                    "M4",
+                    Rule::M4,
                     format!("{node} sends the states of {older} and {before} at once"),
                 ));
             }
@@ -102,7 +102,7 @@ impl Pressure {
                      before",
                     name(node)
                 );
-                Err(Violation::new("V20", what))
+                Err(Violation::new(Rule::V20, what))
             }
             Some(_) | None => Ok(()),
         }
@@ -157,7 +157,7 @@ impl Pressure {
              and {new_terms} new terms since it began",
             name(node)
         );
-        Err(Violation::new("V22", what))
+        Err(Violation::new(Rule::V22, what))
     }
 }
 
@@ -186,7 +186,7 @@ pub(crate) fn check_copied(node: usize, bytes: usize, limits: &Limits) -> Checke
         return Ok(());
     }
     Err(Violation::new(
-        "V19",
+        Rule::V19,
         format!(
             "one turn of {} sends {bytes} bytes of states, but the limit is {most}",
             name(node)

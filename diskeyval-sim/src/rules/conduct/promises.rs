@@ -4,7 +4,7 @@ use diskeyval_core::{Incarnation, Term};
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// For each node: which of its incarnations last asked for votes, and in which term.
 #[derive(Clone, Default, Hash)]
@@ -32,7 +32,7 @@ impl Votes {
         }
         let (voter, to) = (name(voter), name(to));
         Err(Violation::new(
-            "S2",
+            Rule::S2,
             format!("{voter} votes in term {term} for an incarnation of {to} that has not asked"),
         ))
     }
@@ -47,5 +47,5 @@ pub(crate) fn check_synced(node: usize, durable: u64, synced: u64) -> Checked {
     let what = format!(
         "{node} treats records up to r{durable} as durable, but has synced only up to r{synced}"
     );
-    Err(Violation::new("S4", what))
+    Err(Violation::new(Rule::S4, what))
 }

@@ -6,7 +6,7 @@ use diskeyval_core::{Incarnation, NodeId};
 use diskeyval_proto::inspect::Members;
 
 use super::Checked;
-use crate::trace::observe::{Time, Violation};
+use crate::trace::observe::{Rule, Time, Violation};
 
 /// The longest time between two acknowledged writes while replicas end in order.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
@@ -47,7 +47,7 @@ impl Replicas {
         // Nobody can succeed the only replica of a name.
         if members.seats.contains(seat) && (2..=self.voters).contains(&members.seats.len()) {
             return Err(Violation::new(
-                "A5",
+                Rule::A5,
                 format!("the voter {} takes its copy away before its time", seat.0),
             ));
         }
@@ -57,9 +57,10 @@ impl Replicas {
     /// Checks the members in a log before the cluster has committed anything.
     pub(crate) fn check_founders(&self, members: &Members) -> Checked {
         match members.seats.len() {
-            count if count < self.voters => {
-                Err(Violation::new("A1", format!("a cluster is bootstrapped with {count} voters")))
-            }
+            count if count < self.voters => Err(Violation::new(
+                Rule::A1,
+                format!("a cluster is bootstrapped with {count} voters"),
+            )),
             _ => Ok(()),
         }
     }
@@ -77,7 +78,7 @@ impl Replicas {
             let what = format!(
                 "the next voters are {voters:?}, although no voter leaves, or has waited for long"
             );
-            return Err(Violation::new("A5", what));
+            return Err(Violation::new(Rule::A5, what));
         }
         Ok(())
     }
@@ -93,7 +94,7 @@ impl Replicas {
     pub(crate) fn check_pause(&self, now: Time) -> Checked {
         if self.last_write.is_some_and(|at| now.since(at) > MAX_PAUSE) {
             return Err(Violation::new(
-                "A2",
+                Rule::A2,
                 "no write is acknowledged for 2 s, although replicas only end in order",
             ));
         }
@@ -108,7 +109,7 @@ impl Replicas {
         is_foreign: impl Fn(&NodeId) -> bool,
     ) -> Checked {
         if members.seats.iter().any(|(id, _)| Some(id) == self.copied.as_ref()) {
-            return Err(Violation::new("A4", "an id that two processes have is promoted"));
+            return Err(Violation::new(Rule::A4, "an id that two processes have is promoted"));
         }
         let learners = members
             .learners
@@ -116,7 +117,7 @@ impl Replicas {
             .filter(|(_, bound)| bound.is_some() || !self.may_invite_strangers);
         match members.seats.iter().chain(learners).find(|(id, _)| is_foreign(id)) {
             Some((id, _)) => {
-                Err(Violation::new("A4", format!("{id} of another environment is a member")))
+                Err(Violation::new(Rule::A4, format!("{id} of another environment is a member")))
             }
             None => Ok(()),
         }

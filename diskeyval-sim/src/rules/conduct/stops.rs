@@ -6,7 +6,7 @@ use diskeyval_core::Instant;
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 #[derive(Clone, Hash)]
 pub(crate) struct Stops {
@@ -36,7 +36,7 @@ impl Stops {
             return Ok(());
         }
         Err(Violation::new(
-            "V2",
+            Rule::V2,
             format!("{} was asked to stop {waited:?} ago, but still runs", name(node)),
         ))
     }

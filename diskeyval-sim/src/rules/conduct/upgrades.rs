@@ -8,7 +8,7 @@ use diskeyval_proto::inspect::operation::needs_level_four;
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Turn, Violation};
+use crate::trace::observe::{Rule, Time, Turn, Violation};
 
 /// The highest protocol version of the release before.
 pub(crate) const OLD_PROTOCOL: u16 = 7;
@@ -70,14 +70,14 @@ impl Upgrades {
         let (rule, what) = match () {
             () if turn.engine.level() < 2 => return Ok(()),
             () if !self.was_asked && !self.has_discovery => {
-                ("U2", "has a new kind of log entry, but there was no batch")
+                (Rule::U2, "has a new kind of log entry, but there was no batch")
             }
             () if turn.engine.level() >= 4 && !self.was_asked_for_level_four => {
-                ("U2", "has a log of level 4, but there was no count or append")
+                (Rule::U2, "has a log of level 4, but there was no count or append")
             }
             () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
             () if self.nodes[turn.node].is_old => {
-                ("U1", "has a log entry that its older program does not understand")
+                (Rule::U1, "has a log entry that its older program does not understand")
             }
             () if !has_led && turn.engine.is_leader() => return self.is_understood(turn, names),
             () => return Ok(()),
@@ -102,6 +102,6 @@ impl Upgrades {
         }
         let what =
             format!("{} is elected, but {old} voters do not understand its log", name(turn.node));
-        Err(Violation::new("U3", what))
+        Err(Violation::new(Rule::U3, what))
     }
 }

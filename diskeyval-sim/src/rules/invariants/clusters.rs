@@ -11,7 +11,7 @@ use super::clients::Clients;
 use super::facts::{Facts, LEAP};
 use super::findings::Findings;
 use crate::trace::notes::name;
-use crate::trace::observe::{Turn, incarnation};
+use crate::trace::observe::{Rule, Turn, incarnation};
 
 /// The reference models of one cluster.
 #[derive(Clone, Debug, Hash)]
@@ -101,7 +101,7 @@ impl Clusters {
                 self.clusters[next].clients.store.applied(),
             );
             if revision < seen {
-                findings.broken("C2", || {
+                findings.broken(Rule::C2, || {
                     format!(
                         "c{client} has seen revision {seen}, and follows another cluster, which \
                          is at revision {revision}"
@@ -203,7 +203,7 @@ impl Clusters {
             self.clusters.iter().rposition(knows).unwrap_or(self.home[node])
         };
         if era != self.of[node] && self.of(node).facts.has_durable_cluster(node) {
-            findings.broken("S15", || {
+            findings.broken(Rule::S15, || {
                 format!(
                     "{} has forced a new cluster, but opens as a member of the former one",
                     name(node)
@@ -238,7 +238,7 @@ impl Clusters {
         let cluster = turn.engine.status().cluster_id;
         let mut others = self.clusters.iter().map(|other| other.facts.cluster().or(other.cluster));
         if cluster.is_none() || others.any(|other| other == cluster) {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 format!(
                     "{} has forced a new cluster, but its cluster id is not new",
                     name(turn.node)

@@ -6,6 +6,7 @@ use diskeyval_core::{Index, Instant, NodeId};
 
 use super::findings::Findings;
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 /// What each leader has not told its followers yet.
 #[derive(Clone, Debug, Hash)]
@@ -47,7 +48,7 @@ impl Delays {
             let same = former.iter().find(|former| former.peer == *peer && former.commit > commit);
             let since = same.map_or(clock, |former| former.since);
             if clock.since(since) >= self.pause {
-                findings.broken("V11", || {
+                findings.broken(Rule::V11, || {
                     let node = name(node);
                     format!("{node} has not sent {peer} {} {known} for {:?}", self.what, self.pause)
                 });

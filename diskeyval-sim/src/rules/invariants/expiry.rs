@@ -10,7 +10,7 @@ use super::clients::Clients;
 use super::findings::Findings;
 use crate::rules::conduct::MAX_PATIENCE;
 use crate::trace::notes::name;
-use crate::trace::observe::{ClientTurn, Turn};
+use crate::trace::observe::{ClientTurn, Rule, Turn};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Expiry {
@@ -167,7 +167,7 @@ impl Leases {
         let held = self.valid.iter().filter(|(_, valid_until)| **valid_until > now);
         for lease in held.filter_map(|(handle, _)| self.ids.get(handle)) {
             if !clients.store.has_lease(*lease) {
-                findings.broken("T1", || {
+                findings.broken(Rule::T1, || {
                     format!("{} believes in its lease {lease}, which has ended", who())
                 });
             }

@@ -30,7 +30,7 @@ use diskeyval_proto::inspect::Vitals;
 use super::findings::Findings;
 use super::tree::{EMPTY, Place, Tree};
 use crate::trace::notes::name;
-use crate::trace::observe::incarnation;
+use crate::trace::observe::{Rule, incarnation};
 use elections::Leadership;
 pub(crate) use entries::Follows;
 pub(crate) use recoveries::LEAP;
@@ -246,7 +246,8 @@ impl Facts {
         match incarnation(kept) {
             Some(incarnation) => self.check_recovery(at, incarnation, kept, findings),
             None => {
-                findings.broken("S15", || format!("{} is open without an incarnation", name(at)));
+                findings
+                    .broken(Rule::S15, || format!("{} is open without an incarnation", name(at)));
             }
         }
         let node = &mut self.nodes[at];
@@ -269,7 +270,7 @@ impl Facts {
         // Damage has to be detected, or must have no effect: everything that was promised is still
         // there.
         let is_damaged = self.nodes[at].is_damaged;
-        let rule = |rule: &'static str| if is_damaged { "D2" } else { rule };
+        let rule = |rule: Rule| if is_damaged { Rule::D2 } else { rule };
         let storage = match self.nodes[at].storage {
             Some(storage) => {
                 self.comparisons.recoveries += 1;
@@ -281,11 +282,11 @@ impl Facts {
             },
         };
         if self.storages[storage].incarnation != incarnation {
-            return findings.broken(rule("S15"), || {
+            return findings.broken(rule(Rule::S15), || {
                 format!("{} finds the disk of another incarnation", name(at))
             });
         }
-        let found = self.found(at, kept, rule("S15"), findings);
+        let found = self.found(at, kept, rule(Rule::S15), findings);
         self.nodes[at].now = found;
         let durable = self.storages[storage].durable;
         if found == durable {
@@ -305,7 +306,7 @@ impl Facts {
         let pending = &self.nodes[at].pending;
         let mut known = core::iter::once(&durable).chain(pending.iter().map(|(_, image)| image));
         if known.all(|image| (image.term, image.vote) != (found.term, found.vote)) {
-            findings.broken(rule("S3"), || {
+            findings.broken(rule(Rule::S3), || {
                 format!(
                     "{} finds term {} on its disk with a vote for {}, and had made durable term \
                      {} with a vote for {}",
@@ -317,7 +318,7 @@ impl Facts {
                 )
             });
         }
-        findings.broken(rule("S15"), || {
+        findings.broken(rule(Rule::S15), || {
             let (found, durable) = (self.tree.index(found.last), self.tree.index(durable.last));
             let (node, more) = (name(at), self.nodes[at].pending.len());
             format!(
@@ -347,13 +348,7 @@ impl Facts {
     }
 
     /// Returns the state that the records found at a restart describe.
-    fn found(
-        &mut self,
-        at: usize,
-        kept: &[Record],
-        rule: &'static str,
-        findings: &mut Findings,
-    ) -> Image {
+    fn found(&mut self, at: usize, kept: &[Record], rule: Rule, findings: &mut Findings) -> Image {
         let mut found = Image { is_named: true, ..NOTHING };
         for record in kept {
             match record {
@@ -402,7 +397,7 @@ impl Facts {
         if let Some(vote) = image.vote {
             let first = *self.votes.entry((storage, image.term)).or_insert(vote);
             if first != vote {
-                findings.broken("S2", || {
+                findings.broken(Rule::S2, || {
                     let (node, term) = (name(at), image.term);
                     format!(
                         "{node} has voted for both {} and {} in term {term}",
@@ -455,7 +450,7 @@ impl Facts {
             Record::Incarnation(incarnation) => {
                 let own = self.nodes[at].storage.map(|storage| self.storages[storage].incarnation);
                 if own != Some(*incarnation) {
-                    findings.broken("S2", || {
+                    findings.broken(Rule::S2, || {
                         format!(
                             "{} records the incarnation {incarnation}, but has another one",
                             name(at)
@@ -491,7 +486,7 @@ impl Facts {
         match self.committed_at(last) {
             Some(place) => place,
             None => {
-                findings.broken("S13", || {
+                findings.broken(Rule::S13, || {
                     format!(
                         "{} replaces its log by a snapshot up to {last}, which is not committed",
                         name(at)
@@ -510,7 +505,7 @@ impl Facts {
         findings: &mut Findings,
     ) -> Option<usize> {
         if self.storage_of(incarnation).is_some() {
-            findings.broken("S2", || {
+            findings.broken(Rule::S2, || {
                 format!(
                     "{} chooses the incarnation {incarnation}, which is already in use",
                     name(at)
@@ -529,12 +524,12 @@ impl Facts {
         let vote = vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY));
         let now = self.nodes[at].now;
         if term < now.term {
-            findings.broken("S3", || {
+            findings.broken(Rule::S3, || {
                 format!("{} returns from term {} to term {term}", name(at), now.term)
             });
         }
         if term == now.term && now.vote.is_some() && vote != now.vote {
-            findings.broken("S2", || {
+            findings.broken(Rule::S2, || {
                 let (node, former, later) = (name(at), voted(now.vote), voted(vote));
                 format!("{node} changes its vote in term {term} from {former} to {later}")
             });
@@ -557,7 +552,7 @@ impl Facts {
         if (vitals.term.0, vitals.last.index.0, vitals.last.term.0)
             != (now.term, last.index, last.term)
         {
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 format!(
                     "{} is in term {} with a log up to {}, but has recorded term {} and a log up \
                      to {}@{}",
@@ -587,7 +582,7 @@ impl Facts {
         let (vote, now) =
             (vote.map(|vote| self.node_of(vote).unwrap_or(NOBODY)), self.nodes[at].now);
         if vote != now.vote {
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 let (node, term, vote, recorded) =
                     (name(at), now.term, voted(vote), voted(now.vote));
                 format!(
@@ -606,13 +601,13 @@ impl Facts {
         ];
         for (what, from, to) in steps {
             if to < from {
-                findings.broken("S3", || {
+                findings.broken(Rule::S3, || {
                     format!("the {what} of {} decreases from {from} to {to}", name(at))
                 });
             }
         }
         if vitals.applied > vitals.commit || vitals.commit > vitals.last.index {
-            findings.broken("S13", || {
+            findings.broken(Rule::S13, || {
                 let Vitals { applied, commit, last, .. } = vitals;
                 format!(
                     "{} has applied {applied} and committed {commit}, but its log ends at {last}",
@@ -633,7 +628,7 @@ impl Facts {
             Some(known) => {
                 self.comparisons.hashes += 1;
                 if *known != hash {
-                    findings.broken("S11", || {
+                    findings.broken(Rule::S11, || {
                         format!(
                             "the state of {} after entry {index} differs from that of another node",
                             name(at)
@@ -652,7 +647,7 @@ impl Facts {
             |at: &usize| self.nodes[*at].vitals.applied > Index(0) && self.is_seated(*at);
         let applied = (0..self.nodes.len()).filter(has_applied).count();
         if applied > 1 && self.comparisons.hashes == 0 {
-            findings.broken("S11", || "no states of two nodes were compared".into());
+            findings.broken(Rule::S11, || "no states of two nodes were compared".into());
         }
     }
 

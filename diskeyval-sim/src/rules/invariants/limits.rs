@@ -6,7 +6,7 @@ use diskeyval_proto::inspect::{Belief, Burden, Said, Vitals, What};
 
 use super::findings::Findings;
 use crate::trace::notes::name;
-use crate::trace::observe::Turn;
+use crate::trace::observe::{Rule, Turn};
 
 /// The overhead of an entry in addition to its key and value, rounded up. The log's own limit
 /// counts less of it.
@@ -61,7 +61,7 @@ impl Caps {
         let write_bytes = if burden.writes == 0 { 0 } else { limits.max_write_bytes };
         let mut check = |what, held, cap| {
             if held > cap {
-                findings.broken("V7", || {
+                findings.broken(Rule::V7, || {
                     format!("{} has {held} {what}, but the limit is {cap}", name(node))
                 });
             }
@@ -84,7 +84,7 @@ impl Caps {
     pub(crate) fn check_window(&self, node: usize, belief: &Belief<'_>, findings: &mut Findings) {
         let cap = self.limits.append_window;
         if belief.before_last_append >= cap {
-            findings.broken("V7", || {
+            findings.broken(Rule::V7, || {
                 let (sent, peer) = (belief.before_last_append, belief.peer);
                 format!(
                     "{} sends entries to {peer} while {sent} bytes are not acknowledged, but the \
@@ -122,7 +122,7 @@ impl Caps {
             ];
             for (what, held, cap) in held {
                 if held > cap.saturating_add(16 * ENTRY) {
-                    findings.broken("V7", || {
+                    findings.broken(Rule::V7, || {
                         format!(
                             "the leader {} has {held} {what}, but the limit is {cap}",
                             name(node)
@@ -145,7 +145,7 @@ impl Caps {
             _ => false,
         };
         if let Some(Record::Entry { index, .. }) = turn.records.iter().find(is_write) {
-            findings.broken("V7", || {
+            findings.broken(Rule::V7, || {
                 format!(
                     "the leader {} accepts a write as entry {index} while its disk is full",
                     name(turn.node)

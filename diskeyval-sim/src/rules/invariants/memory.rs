@@ -14,7 +14,7 @@ use diskeyval_proto::internal::EngineExt;
 use super::findings::Findings;
 use super::store::Sizes;
 use crate::trace::notes::name;
-use crate::trace::observe::Turn;
+use crate::trace::observe::{Rule, Turn};
 
 /// An engine is measured whenever its last or its applied index passes a multiple of this.
 const EVERY: u64 = 32;
@@ -55,7 +55,7 @@ impl Memory {
             2 * limits.append_window + sizes.largest_entry,
         );
         if self.has_bounded_turns && produced > most {
-            findings.broken("M1", || {
+            findings.broken(Rule::M1, || {
                 format!(
                     "one turn of {} has events of {produced} bytes, but the limit is {most}",
                     name(turn.node)
@@ -69,7 +69,7 @@ impl Memory {
         let (held, terms) = (held_by(turn.engine), self.formula(turn, sizes, limits));
         let allowed: usize = terms.iter().map(|(_, bytes)| bytes).sum();
         if held > allowed {
-            findings.broken("M1", || {
+            findings.broken(Rule::M1, || {
                 let terms = terms.map(|(what, bytes)| format!("{bytes} for {what}")).join(", ");
                 format!(
                     "{} holds {held} bytes, but only {allowed} are explained: {terms}",

@@ -12,7 +12,7 @@ use diskeyval_proto::internal::SmallSet;
 
 use super::findings::Findings;
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Turn};
+use crate::trace::observe::{Rule, Time, Turn};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Promises {
@@ -71,7 +71,7 @@ impl Promises {
                     return;
                 };
                 if at.since(asked) < self.lease && !self.handed_over.contains(&(to, term.0)) {
-                    findings.broken("S16", || {
+                    findings.broken(Rule::S16, || {
                         let (node, to, lease) = (name(node), name(to), self.lease);
                         format!(
                             "{node} votes for {to} in term {term}, although it has confirmed a \

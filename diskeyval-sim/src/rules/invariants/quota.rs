@@ -6,13 +6,13 @@
 use super::findings::Findings;
 use super::store::StoreModel;
 use crate::trace::notes::name;
-use crate::trace::observe::Turn;
+use crate::trace::observe::{Rule, Turn};
 
 /// Checks the state after a committed entry. Times to live may take an eighth more than the quota.
 pub(super) fn check_state(store: &StoreModel, quota: usize, findings: &mut Findings) {
     let bytes = store.bytes_for_quota();
     if bytes > quota + quota / 8 {
-        findings.broken("M2", || {
+        findings.broken(Rule::M2, || {
             format!(
                 "the state has {bytes} bytes at entry {}, but no member has a quota above {quota}",
                 store.applied()
@@ -25,7 +25,7 @@ pub(super) fn check_state(store: &StoreModel, quota: usize, findings: &mut Findi
 pub(super) fn check_count(turn: &Turn<'_>, store: &StoreModel, findings: &mut Findings) {
     let (counted, bytes) = (turn.engine.status().state_bytes, store.bytes_for_quota());
     if counted != bytes {
-        findings.broken("M2", || {
+        findings.broken(Rule::M2, || {
             format!(
                 "{} counts {counted} bytes at entry {}, but the state has {bytes}",
                 name(turn.node),

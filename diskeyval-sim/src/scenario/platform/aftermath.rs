@@ -4,7 +4,7 @@
 use diskeyval_core::{Answer, Request};
 
 use super::{Checked, Platform, SECOND};
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.world.coverage.count("discovery: a disaster has taken the majority");
@@ -24,9 +24,11 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let mut clusters =
         blank.iter().filter_map(|replica| platform.engine(*replica)?.status().cluster_id);
     if clusters.any(|cluster| Some(cluster) != status.cluster_id) {
-        return Err(
-            Violation::new("A6", "a cluster is bootstrapped beside a replica with data").into()
-        );
+        return Err(Violation::new(
+            Rule::A6,
+            "a cluster is bootstrapped beside a replica with data",
+        )
+        .into());
     }
     // The history of a program ends with its cluster.
     if platform.world.variants.is_of_user() || status.leader.is_some() {
@@ -43,7 +45,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
                 "a replica has applied {}, and `recover` answers {other:?}",
                 status.last_applied
             );
-            return Err(Violation::new("A6", what).into());
+            return Err(Violation::new(Rule::A6, what).into());
         }
     }
     platform.world.coverage.count("discovery: a replica is recovered after a disaster");

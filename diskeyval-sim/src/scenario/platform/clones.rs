@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::MemberRole;
 
 use super::{Checked, MS, Platform, SECOND};
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.await_spread()?;
@@ -49,7 +49,7 @@ impl Platform<'_, '_> {
             self.run_for(MS * 50)?;
             if self.engine(clone).is_some_and(|engine| engine.metrics().links_up > 0) {
                 return Err(Violation::new(
-                    "A4",
+                    Rule::A4,
                     "a member links to a clone that its name does not list",
                 )
                 .into());

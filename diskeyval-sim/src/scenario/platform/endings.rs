@@ -8,8 +8,8 @@ use diskeyval_host::simulation;
 use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND, members};
-use crate::schedule::steps::{HANDOVER, VOTERS};
-use crate::trace::observe::Violation;
+use crate::schedule::variants::{HANDOVER, VOTERS};
+use crate::trace::observe::{Rule, Violation};
 
 impl Platform<'_, '_> {
     /// Asks replicas to stop, one after the other, within a time.
@@ -32,7 +32,7 @@ impl Platform<'_, '_> {
         };
         if !self.world.has_had_faults() && ended.iter().any(is_voter) {
             return Err(Violation::new(
-                "A2",
+                Rule::A2,
                 "a voter has stopped without a successor, although one runs",
             )
             .into());
@@ -155,7 +155,7 @@ fn through_zero(platform: &mut Platform<'_, '_>) -> Checked {
         {
             let what =
                 format!("a voter without a majority does not name the hosts to start: {said:?}");
-            return Err(Violation::new("A3", what).into());
+            return Err(Violation::new(Rule::A3, what).into());
         }
     }
     platform.world.cue_steps();

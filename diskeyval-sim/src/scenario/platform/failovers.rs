@@ -10,8 +10,8 @@ use super::{Checked, MS, Platform, SECOND};
 use crate::rules::conduct::longest_wait;
 use crate::scenario::run::MOST_TERMS;
 use crate::schedule::plan::extra::ExtraSetting;
-use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
-use crate::trace::observe::Violation;
+use crate::schedule::variants::{MAX_MEMBERS, VOTERS};
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::program::BUDGET;
 
 /// How long a lost node stays away. It is not replaced in that time.
@@ -87,7 +87,7 @@ pub(super) fn sole_voter(platform: &mut Platform<'_, '_>) -> Checked {
         platform.run_for(SECOND / 2)?;
         if !matches!(platform.world.own_answer(read), Some(Answer::Read(Ok(_)))) {
             return Err(Violation::new(
-                "V6",
+                Rule::V6,
                 "the sole voter answers no read while its disk hangs",
             )
             .into());
@@ -177,7 +177,7 @@ impl Platform<'_, '_> {
             return Ok(());
         }
         Err(Violation::new(
-            "C7",
+            Rule::C7,
             "the majority keeps its leader, and a call at a follower whose disk hangs fails",
         )
         .into())
@@ -200,7 +200,7 @@ impl Platform<'_, '_> {
         self.run_for(AWAY)?;
         if !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
             return Err(Violation::new(
-                "C7",
+                Rule::C7,
                 "the majority keeps its leader, and a write of an observer fails",
             )
             .into());
@@ -236,7 +236,7 @@ impl Platform<'_, '_> {
             split_votes = split_votes.max(earlier_terms + u64::from(self.is_vote_split()));
             if split_votes >= MOST_TERMS {
                 return Err(Violation::new(
-                    "V5",
+                    Rule::V5,
                     format!("the loss of one node causes {split_votes} split votes"),
                 )
                 .into());
@@ -248,7 +248,7 @@ impl Platform<'_, '_> {
             if self.world.now.since(began) > limit {
                 let what =
                     format!("no write is acknowledged within {limit:?} after the loss of one node");
-                return Err(Violation::new("V1", what).into());
+                return Err(Violation::new(Rule::V1, what).into());
             }
             self.run_for(MS * 5)?;
         }
@@ -280,13 +280,13 @@ impl Platform<'_, '_> {
                     "a key of {TTL:?} lives for more than {limit:?} under one leader, with stalls \
                      of {stall:?}"
                 );
-                return Err(Violation::new("T2", what).into());
+                return Err(Violation::new(Rule::T2, what).into());
             }
             stand_still(self)?;
         }
         if self.highest_term() == term && self.world.connections_of_crowd() > connections {
             return Err(Violation::new(
-                "C7",
+                Rule::C7,
                 format!("stalls of {stall:?} send clients away, although one leader serves"),
             )
             .into());

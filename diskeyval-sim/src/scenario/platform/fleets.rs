@@ -5,61 +5,18 @@ use core::time::Duration;
 use diskeyval_core::{Answer, Engine, MemberRole, Request, Ticket};
 use diskeyval_proto::internal::SmallSort;
 
+use super::rollout::Rollout;
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
-use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
+use crate::schedule::variants::{MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// No program has a lease with this number.
 pub(super) const OWN_LEASE: u64 = 1 << 40;
 
-/// How a Deployment replaces replicas.
-#[derive(Clone, Copy)]
-pub(super) struct Rollout {
-    /// How many more replicas than wanted may run, and how many fewer may be ready.
-    pub(super) surge: usize,
-    pub(super) unavailable: usize,
-    /// The old replicas get no time to end.
-    pub(super) is_killed: bool,
-}
-
 impl Platform<'_, '_> {
-    /// Replaces these replicas, the last first, by new ones with new addresses and empty volumes.
-    pub(super) fn roll_out(&mut self, mut old: Vec<usize>, rollout: Rollout) -> Checked {
-        let Rollout { surge, unavailable, is_killed } = rollout;
-        let count = self.world.running(0).len();
-        self.world.say(&[], || {
-            format!("a rollout begins: maxSurge {surge}, maxUnavailable {unavailable}")
-        });
-        if !is_killed {
-            self.expect_no_pause();
-        }
-        self.world.cue_steps();
-        let steps = u32::try_from(old.len().max(5) + 1).expect("few");
-        let limit =
-            (self.discovery.patience() + self.world.fleet.dns.longest_lag() + SECOND * 6) * steps;
-        self.wait(limit, Duration::ZERO, "the rollout goes on", |platform| {
-            let running = platform.world.running(0);
-            if running.len() < count + surge && running.len() - old.len() < count {
-                platform.add(1);
-            } else if platform.count_ready(&running)? + unavailable > count
-                && let Some(next) = old.pop()
-            {
-                if !is_killed {
-                    platform.world.stop_replica(next, Request::Stop);
-                }
-                platform.world.delete_replica(next);
-            }
-            platform.run_for(MS)?;
-            platform.pause(MS * 200)?;
-            Ok(old.is_empty())
-        })?;
-        self.add(count.saturating_sub(self.world.running(0).len()));
-        Ok(())
-    }
-
     /// Runs while nothing happens. Each replica may open one connection a second, at the default
     /// times (A8).
     pub(super) fn stay_idle(&mut self, span: Duration) -> Checked {
@@ -69,7 +26,7 @@ impl Platform<'_, '_> {
             (*self.world.fleet.dials - before, self.world.running(0).len() as u64);
         if dials > replicas * ((span * self.discovery.haste).as_secs() + 1) {
             let what = format!("{replicas} idle replicas open {dials} connections within {span:?}");
-            return Err(Violation::new("A8", what).into());
+            return Err(Violation::new(Rule::A8, what).into());
         }
         Ok(())
     }
@@ -153,7 +110,7 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
                 .is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
         if !is_kept && !platform.world.has_had_faults() {
             let what = format!("{} does not keep a lease while learners end", name(*node));
-            return Err(Violation::new("A9", what).into());
+            return Err(Violation::new(Rule::A9, what).into());
         }
     }
     ask_all(platform, Request::EndLease { handle: OWN_LEASE });
@@ -222,12 +179,12 @@ pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
         let what = format!(
             "in a long outage, {count} replicas open {dials} connections within {counted:?}"
         );
-        return Err(Violation::new("A10", what).into());
+        return Err(Violation::new(Rule::A10, what).into());
     }
     platform.world.cue_steps();
     let all = platform.world.running(0);
     platform.wait_by(
-        "A10",
+        Rule::A10,
         SECOND * 60,
         SECOND / 4,
         "all replicas serve after an outage",

@@ -7,7 +7,7 @@ use core::time::Duration;
 use diskeyval_core::MemberRole;
 
 use super::{Checked, MS, Platform, SECOND, Stop};
-use crate::schedule::steps::{Grace, VOTERS};
+use crate::schedule::variants::{Grace, VOTERS};
 use crate::trace::observe::Time;
 
 /// The time that a successor needs to find its cluster, or to link again.

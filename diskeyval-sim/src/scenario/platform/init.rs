@@ -7,9 +7,9 @@ use diskeyval_core::{Answer, Backup, Command, Error, Read, Refusal, Request, Tic
 use diskeyval_proto::internal::Decision;
 
 use super::{Checked, MS, Platform, SECOND};
-use crate::schedule::steps::VOTERS;
-use crate::trace::observe::Violation;
-use crate::workload::clients::tell;
+use crate::schedule::variants::VOTERS;
+use crate::trace::observe::{Rule, Violation};
+use crate::trace::texts::describe_answer;
 
 /// The key that only the backup has.
 const SAVED: &str = "saved";
@@ -51,10 +51,10 @@ fn restore_beside_observers(platform: &mut Platform<'_, '_>, saved: &Saved) -> C
     platform.outlast()?;
     let restored = platform.add(1)[0];
     let node = platform.world.node_of(restored);
-    platform.world.restore("O4", node, (*saved.backup).clone())?;
+    platform.world.restore(Rule::O4, node, (*saved.backup).clone())?;
     platform.world.start_replica(restored);
     let limit = platform.discovery.patience() * 2 + SECOND * 5;
-    platform.wait_by("O4", limit, SECOND / 4, "a restored replica serves", |platform| {
+    platform.wait_by(Rule::O4, limit, SECOND / 4, "a restored replica serves", |platform| {
         Ok(platform.leader(0) == Some(restored))
     })?;
     platform.world.coverage.count("returns: a restore beside observers");
@@ -106,19 +106,25 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     }
     let (mut again_at, mut is_hit) = (platform.world.now + budget, false);
     let mut is_spared = platform.choices.chance(1, 2);
-    platform.wait_by("I3", budget * 3, Duration::ZERO, "`init` starts a cluster", |platform| {
-        let until = platform.world.now + MS * 250;
-        platform.world.run(until, |world| !is_spared && world.founder().is_some())?;
-        if let Some(founder) = platform.world.founder().filter(|_| !is_spared) {
-            (is_spared, is_hit) = (true, true);
-            hit(platform, founder)?;
-        }
-        if platform.world.now >= again_at && (is_hit || platform.world.has_had_faults()) {
-            again_at = platform.world.now + budget;
-            call(platform);
-        }
-        Ok(platform.world.fleet.is_founded)
-    })?;
+    platform.wait_by(
+        Rule::I3,
+        budget * 3,
+        Duration::ZERO,
+        "`init` starts a cluster",
+        |platform| {
+            let until = platform.world.now + MS * 250;
+            platform.world.run(until, |world| !is_spared && world.founder().is_some())?;
+            if let Some(founder) = platform.world.founder().filter(|_| !is_spared) {
+                (is_spared, is_hit) = (true, true);
+                hit(platform, founder)?;
+            }
+            if platform.world.now >= again_at && (is_hit || platform.world.has_had_faults()) {
+                again_at = platform.world.now + budget;
+                call(platform);
+            }
+            Ok(platform.world.fleet.is_founded)
+        },
+    )?;
     platform.mend(0)?;
     if !is_hit && !platform.world.has_had_faults() {
         platform.run_for(SECOND * 2)?;
@@ -151,15 +157,15 @@ fn check_answers(platform: &Platform<'_, '_>, calls: &[Ticket]) -> Checked {
         Some(Answer::Recovered(Ok(_))) => Ok(true),
         Some(Answer::Recovered(Err(Error::Refused(Refusal::NotInitialized { .. })))) => Ok(false),
         other => Err(Violation::new(
-            "I3",
-            format!("nothing is wrong, and `init` answers {:?}", other.map(tell)),
+            Rule::I3,
+            format!("nothing is wrong, and `init` answers {:?}", other.map(describe_answer)),
         )),
     };
     let started = calls.iter().map(has_started).collect::<Result<Vec<bool>, Violation>>()?;
     match started.contains(&true) {
         true => Ok(()),
         false => {
-            Err(Violation::new("I3", "no call reports the cluster that it has started").into())
+            Err(Violation::new(Rule::I3, "no call reports the cluster that it has started").into())
         }
     }
 }
@@ -167,7 +173,7 @@ fn check_answers(platform: &Platform<'_, '_>, calls: &[Ticket]) -> Checked {
 fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
     let node = platform.world.node_of(replica);
     platform.world.call(node, Request::Write(Command::set(SAVED, "yes")), SECOND * 5)?;
-    let backup = Box::new(platform.world.back_up("I3", node, Duration::ZERO)?);
+    let backup = Box::new(platform.world.back_up(Rule::I3, node, Duration::ZERO)?);
     // The cluster goes on after its backup.
     platform.pause(SECOND)?;
     let last_revision = platform.world.vitals(node).map_or_default(|vitals| vitals.last.index.0);
@@ -203,7 +209,7 @@ fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
                 "after a backup of a cluster at {}, a replica has {view:?}",
                 saved.last_revision
             );
-            return Err(Violation::new("I3", what).into());
+            return Err(Violation::new(Rule::I3, what).into());
         }
     }
     if was_restored {

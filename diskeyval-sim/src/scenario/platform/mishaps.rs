@@ -6,9 +6,10 @@ use diskeyval_proto::internal::SmallMap;
 use super::fleets::OWN_LEASE;
 use super::votes::LARGE;
 use super::{Checked, MS, Platform, SECOND};
-use crate::schedule::steps::{Harm, MAX_MEMBERS};
+use crate::env::disk::Harm;
+use crate::schedule::variants::MAX_MEMBERS;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(MAX_MEMBERS)?;
@@ -98,7 +99,7 @@ impl Platform<'_, '_> {
             .find(|node| !has_requests && sends.get(node).is_some_and(|bytes| *bytes >= LARGE))
         {
             Some(node) => Err(Violation::new(
-                "A9",
+                Rule::A9,
                 format!("{} is sent again what it has stored", name(node)),
             )
             .into()),
@@ -118,7 +119,7 @@ impl Platform<'_, '_> {
             && self.world.engine(node).is_some_and(|engine| engine.leases().contains(&OWN_LEASE));
         if !is_kept && !self.world.has_had_faults() {
             return Err(Violation::new(
-                "A9",
+                Rule::A9,
                 format!("{} loses its lease with its place", name(node)),
             )
             .into());
@@ -148,7 +149,7 @@ impl Platform<'_, '_> {
         let Some((observer, member)) = pair else { return Ok(()) };
         spoil(self, member);
         self.wait_by(
-            "A9",
+            Rule::A9,
             SECOND * 5,
             MS * 100,
             "an observer leaves a member that does not serve",

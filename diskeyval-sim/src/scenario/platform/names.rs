@@ -4,11 +4,11 @@ use core::time::Duration;
 
 use diskeyval_core::Request;
 
-use super::fleets::Rollout;
+use super::rollout::Rollout;
 use super::{Checked, Platform, SECOND};
 use crate::cluster::Environment;
 use crate::env::dns::Listing;
-use crate::schedule::steps::VOTERS;
+use crate::schedule::variants::VOTERS;
 
 /// How long resolvers keep an answer, at the default times.
 const TTL: Duration = Duration::from_secs(30);

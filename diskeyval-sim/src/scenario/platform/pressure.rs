@@ -11,8 +11,8 @@ use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{KEYS_OF_A_BATCH, limits_of};
 use crate::env::network::Uplink;
 use crate::schedule::pressure::{Rush, Shortages};
-use crate::schedule::steps::{HANDOVER, VOTERS};
-use crate::trace::observe::Violation;
+use crate::schedule::variants::{HANDOVER, VOTERS};
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::program::BUDGET;
 
 /// The size of a value.
@@ -83,7 +83,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         let leaders = platform.world.conduct.pressure.leaders_after(term);
         if leaders > LOST_LEADERS + rush.drain as u64 || terms > leaders + FAILED_ELECTIONS {
             return Err(Violation::new(
-                "V20",
+                Rule::V20,
                 format!(
                     "all machines are equally short, and that has cost {leaders} leaders and \
                      {terms} terms"
@@ -98,7 +98,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         let is_overloaded = rush.burst || failing_for >= timeout * FAILING_TIMEOUTS;
         if has_yielded && !is_overloaded && worst.stall.is_zero() {
             return Err(Violation::new(
-                "V17",
+                Rule::V17,
                 "a leader has yielded, although all machines are equal and it only copied",
             )
             .into());
@@ -217,7 +217,7 @@ impl Platform<'_, '_> {
         self.world.stall_disk(self.world.node_of(stuck), limit * 2);
         let far = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
         self.world.move_away(self.world.node_of(far), MS * 50, u32::MAX);
-        self.wait_by("V16", limit, SECOND / 4, "a far leader is replaced", |it| {
+        self.wait_by(Rule::V16, limit, SECOND / 4, "a far leader is replaced", |it| {
             Ok(it.leader(0).is_some_and(|one| one != far))
         })?;
         self.world.move_back(self.world.node_of(far));
@@ -237,7 +237,7 @@ impl Platform<'_, '_> {
         self.world.set_uplink(node, Some(Uplink { rate, queue: 0 }));
         self.add(1);
         let (limit, mut open) = (self.world.setting.election_timeout * 100, Vec::new());
-        self.wait_by("V16", limit, MS * 20, "a narrow leader is replaced", |it| {
+        self.wait_by(Rule::V16, limit, MS * 20, "a narrow leader is replaced", |it| {
             open.retain(|write| it.world.own_answer(*write).is_none());
             while open.len() < 6 {
                 open.push(it.world.write_value(node, 0, SIZE as usize));

@@ -6,16 +6,15 @@ use core::time::Duration;
 use diskeyval_core::{MemberRole, Request};
 use diskeyval_proto::internal::{Decision, SmallSort};
 
-use super::fleets::Rollout;
 use super::{
     Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, init,
-    mishaps, names, pressure, slow_copies, votes,
+    mishaps, names, pressure, rollout, slow_copies, votes,
 };
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::VOTERS;
-use crate::trace::observe::Violation;
+use crate::schedule::variants::VOTERS;
+use crate::trace::observe::{Rule, Violation};
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     match platform.discovery.scenario {
@@ -23,7 +22,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::Founding => founding(platform),
         Scenario::BadName => bad_name(platform),
         Scenario::BlankReplicas => blank_replicas(platform),
-        Scenario::Rollout => rollout(platform),
+        Scenario::Rollout => rollout::run(platform),
         Scenario::Scaling => scaling(platform),
         Scenario::RestartAll => restart_all(platform),
         Scenario::Partitions => partitions(platform),
@@ -54,41 +53,13 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 }
 
 impl Platform<'_, '_> {
-    /// Returns the number of replicas in the plan, or `least` if the scenario needs more.
-    pub(super) fn replicas(&self, least: usize) -> usize {
-        self.discovery.replicas.max(least)
-    }
-
-    pub(super) fn count(&mut self, from: usize, to: usize) -> usize {
-        from + self.choices.place(to - from + 1)
-    }
-
-    pub(super) fn shuffled(&mut self, mut replicas: Vec<usize>) -> Vec<usize> {
-        for last in (1..replicas.len()).rev() {
-            replicas.swap(last, self.choices.place(last + 1));
-        }
-        replicas
-    }
-
-    /// Runs for longer than a bootstrap takes. Meanwhile the platform probes the replicas, if the
-    /// name depends on that.
-    pub(super) fn outlast(&mut self) -> Checked {
-        let end = self.world.now + self.discovery.patience() * 2;
-        while self.world.now < end {
-            if self.world.fleet.dns.listing == Listing::OnlyReady {
-                self.count_ready(&self.world.running(0))?;
-            }
-            self.run_for(SECOND.min(end.since(self.world.now.min(end))))?;
-        }
-        Ok(())
-    }
-
     pub(super) fn expect_no_cluster(&self, although: &str) -> Checked {
         match self.world.fleet.is_founded {
-            true => {
-                Err(Violation::new("A1", format!("a cluster is bootstrapped although {although}"))
-                    .into())
-            }
+            true => Err(Violation::new(
+                Rule::A1,
+                format!("a cluster is bootstrapped although {although}"),
+            )
+            .into()),
             false => Ok(()),
         }
     }
@@ -255,21 +226,6 @@ fn blank_replicas(platform: &mut Platform<'_, '_>) -> Checked {
     members.into_iter().for_each(|member| platform.world.start_replica(member));
     platform.world.cue_steps();
     platform.mend(0)
-}
-
-/// Every replica is replaced by one with a new address and an empty volume, as a Deployment does
-/// it.
-fn rollout(platform: &mut Platform<'_, '_>) -> Checked {
-    let count = platform.replicas(VOTERS);
-    let old = platform.found(count)?;
-    let old = platform.shuffled(old);
-    // Kills and faults together can take the majority, and the test of a user should reach its end.
-    let is_killed = platform.choices.chance(1, 3) && !platform.world.variants.is_of_user();
-    // Two kills at once can take a majority, and so can two stops without a successor.
-    let unavailable = platform.count(0, if is_killed { 1 } else { (count - VOTERS).max(1) });
-    let surge =
-        if is_killed { 1 - unavailable } else { platform.count(usize::from(unavailable == 0), 3) };
-    platform.roll_out(old, Rollout { surge, unavailable, is_killed })
 }
 
 /// 3 to 9 to 3, 3 to 1, 9 to 0 to 3, and beyond the capacity.

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::pressure::SIZE;
 use super::{Checked, MS, Platform, SECOND};
-use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
+use crate::schedule::variants::{MAX_MEMBERS, VOTERS};
 
 /// The bytes that a narrow link carries in a second.
 const RATE: u32 = 16_000;

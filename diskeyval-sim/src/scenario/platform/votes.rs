@@ -5,8 +5,8 @@ use diskeyval_proto::internal::SmallSet;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::Environment;
-use crate::schedule::steps::VOTERS;
-use crate::trace::observe::Violation;
+use crate::schedule::variants::VOTERS;
+use crate::trace::observe::{Rule, Violation};
 
 /// The size of the writes that fill the preallocated segments of a node.
 pub(super) const LARGE: usize = 20 << 10;
@@ -51,11 +51,11 @@ impl Platform<'_, '_> {
                 && platform.weakness(&voters) == platform.weakness(&best))
         };
         let what = "the votes go to lasting replicas, and spread over the zones";
-        self.wait_by("A7", limit, SECOND / 4, what, are_best)?;
+        self.wait_by(Rule::A7, limit, SECOND / 4, what, are_best)?;
         self.mend(0)?;
         // A fault can have moved a vote in the meantime.
         if !are_best(self)? {
-            self.wait_by("A7", limit, SECOND / 4, what, are_best)?;
+            self.wait_by(Rule::A7, limit, SECOND / 4, what, are_best)?;
         }
         Ok(())
     }
@@ -89,9 +89,11 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
     if !platform.world.has_had_faults()
         && platform.in_role(MemberRole::Voter).iter().any(|voter| new.contains(voter))
     {
-        return Err(
-            Violation::new("A7", "a new replica has got a vote beside proven learners").into()
-        );
+        return Err(Violation::new(
+            Rule::A7,
+            "a new replica has got a vote beside proven learners",
+        )
+        .into());
     }
     // Faults may have held the proven learners up. The platform kills no majority.
     if new.iter().all(|replica| !platform.in_role(MemberRole::Learner).contains(replica)) {
@@ -175,7 +177,7 @@ fn replace_within_its_zone(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)?;
     if platform.zones_of(&platform.in_role(MemberRole::Voter)) != platform.zones_of(&voters) {
         return Err(Violation::new(
-            "A7",
+            Rule::A7,
             "the successor of a voter is in a zone that has a vote already",
         )
         .into());
@@ -229,7 +231,7 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
         Ok(!goes_on(platform) || are_fit || waits_for_room)
     };
     platform.wait_by(
-        "A7",
+        Rule::A7,
         limit,
         SECOND / 4,
         "voters with a full or hung disk are replaced",

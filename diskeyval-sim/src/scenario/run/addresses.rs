@@ -8,7 +8,7 @@ use super::{Bounds, must, settled};
 use crate::cluster::World;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// One run in so many with clients outside the cluster has this phase.
 const ONE_OF: u64 = 3;
@@ -39,7 +39,7 @@ pub(super) fn all_nodes_move(
         }
         world.move_node(node);
         let otherwise = format!("{} has moved, and the others do not know its address", name(node));
-        must(world, "V4", bounds.leader * 2, &otherwise, |world| {
+        must(world, Rule::V4, bounds.leader * 2, &otherwise, |world| {
             let knows = |other: &usize| {
                 world.engine(*other).is_some_and(|engine| has_address(world, engine, node))
             };
@@ -66,7 +66,7 @@ fn is_served(world: &mut World<'_>, client: u64, bounds: &Bounds) -> Result<(), 
     let write = Request::Batch(Op::set("moved", client.to_string()).into());
     let ticket = world.ask_client_now(client, write, within * 2);
     let otherwise = format!("c{client} finds none of the nodes that have moved");
-    must(world, "C3", within, &otherwise, |world| {
+    must(world, Rule::C3, within, &otherwise, |world| {
         matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))))
     })
 }

@@ -10,7 +10,7 @@ use diskeyval_core::{Answer, Engine, Request};
 use super::{Bounds, RECONNECT, leader_and_spare_follower, must, settled, too_late};
 use crate::cluster::{World, limits};
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::program::BUDGET;
 
 /// The size of a value.
@@ -45,7 +45,7 @@ pub(super) fn a_far_member_catches_up(
     world.take_down(far, member.empty);
     for key in 0..keys {
         let write = world.write_value(leader, key as usize, SIZE as usize);
-        must(world, "V2", bounds.request, "a write is not answered", |world| {
+        must(world, Rule::V2, bounds.request, "a write is not answered", |world| {
             world.own_answer(write).is_some()
         })?;
         if !matches!(world.own_answer(write), Some(Answer::Written(Ok(_)))) {
@@ -88,7 +88,7 @@ pub(super) fn a_far_member_catches_up(
         if world.now >= end {
             return Err(too_late(
                 world,
-                "V13",
+                Rule::V13,
                 within,
                 &format!("{} does not catch up under load", name(far)),
             ));
@@ -100,5 +100,5 @@ pub(super) fn a_far_member_catches_up(
     world.run(world.now + BUDGET * 2, |world| {
         asked.iter().rev().all(|ticket| world.own_answer(*ticket).is_some())
     })?;
-    must(world, "V1", bounds.leader, "the members have no leader", |world| settled(world, core))
+    must(world, Rule::V1, bounds.leader, "the members have no leader", |world| settled(world, core))
 }

@@ -6,7 +6,7 @@ use diskeyval_core::{Answer, Engine, KeyRange, Op, Request, Ticket, Watched};
 
 use super::{Bounds, must};
 use crate::cluster::World;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 const KEY: &str = "expiring";
 
@@ -30,7 +30,7 @@ pub(super) fn keys_are_soon_gone(
     };
     let set = Request::Batch(Op::set(KEY, "1").expires(TTL).into());
     let set = world.ask(node, set, bounds.request * 2);
-    must(world, "V2", bounds.request, "a batch is not answered", |world| {
+    must(world, Rule::V2, bounds.request, "a batch is not answered", |world| {
         world.own_answer(set).is_some()
     })?;
     let Some(Answer::Batched(Ok(result))) = world.own_answer(set) else { return Ok(()) };
@@ -45,7 +45,7 @@ pub(super) fn keys_are_soon_gone(
         }
         let (left, next) = (end.since(world.now), world.now + PAUSE);
         let write = world.ask(node, Request::Batch(Op::add("busy", 1).into()), soon);
-        must(world, "T2", left, "a key is not deleted though its time is over", |world| {
+        must(world, Rule::T2, left, "a key is not deleted though its time is over", |world| {
             is_gone(world, watching, KEY) || world.now >= next && world.own_answer(write).is_some()
         })?;
     }

@@ -8,7 +8,7 @@ use super::{Bounds, OWN_KEY, must, settled};
 use crate::cluster::World;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// Kills the leader, if the others can go on, and if the election timeout is ten round trips or
 /// more, as the manual asks.
@@ -44,13 +44,13 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
         world.ask(writer, Request::Batch(Op::set(OWN_KEY, "after a crash").into()), bounds.leader);
     let otherwise =
         format!("the leader {} has crashed, and {} answers no write", name(leader), name(writer));
-    must(world, "V14", within, &otherwise, |world| world.own_answer(write).is_some())?;
+    must(world, Rule::V14, within, &otherwise, |world| world.own_answer(write).is_some())?;
     let elections =
         world.leader().zip(before).map_or_default(|((_, now), (_, then))| now.0 - then.0);
     // A preferred leader may have taken over already.
     if elections > 1 + u64::from(has_preferences(world)) {
         return Err(Violation::new(
-            "V14",
+            Rule::V14,
             format!("the crash of {} has caused {elections} elections", name(leader)),
         ));
     }
@@ -58,7 +58,7 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
         world.coverage.count("run: a crashed leader was replaced at once");
     }
     world.start(leader);
-    must(world, "V1", bounds.leader, &format!("{} is not back", name(leader)), |world| {
+    must(world, Rule::V1, bounds.leader, &format!("{} is not back", name(leader)), |world| {
         settled(world, core)
     })
 }

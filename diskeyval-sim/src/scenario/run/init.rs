@@ -8,8 +8,8 @@ use super::{Bounds, everybody, must};
 use crate::cluster::World;
 use crate::schedule::choice::Choices;
 use crate::trace::notes::name;
-use crate::trace::observe::{Time, Violation};
-use crate::workload::clients::tell;
+use crate::trace::observe::{Rule, Time, Violation};
+use crate::trace::texts::describe_answer;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -21,7 +21,7 @@ pub(super) fn begin(world: &mut World<'_>) -> Result<(), Violation> {
     if world.variants.init().is_none() {
         return Ok(());
     }
-    let (mut choices, hostile) = (Choices::from_seed(!world.setting.noise), world.setting.hostile);
+    let (mut choices, hostile) = (Choices::from_seed(!world.setting.seed()), world.setting.hostile);
     world.run(Time(0) + choices.span((Duration::ZERO, hostile / 2)), |_| false)?;
     for nth in 0..choices.between(1, 2) {
         let (node, budget) =
@@ -47,14 +47,14 @@ pub(super) fn repeat(
         return Ok(());
     }
     let Some(ticket) = world.init(core[0], Request::Init, bounds.leader) else { return Ok(()) };
-    must(world, "I3", bounds.leader * 2, "`init` is not answered", |world| {
+    must(world, Rule::I3, bounds.leader * 2, "`init` is not answered", |world| {
         world.own_answer(ticket).is_some()
     })?;
     match world.own_answer(ticket) {
         Some(Answer::Initialized(Ok(_))) => Ok(()),
         other => Err(Violation::new(
-            "I3",
-            format!("all members run, and `init` answers {:?}", other.map(tell)),
+            Rule::I3,
+            format!("all members run, and `init` answers {:?}", other.map(describe_answer)),
         )),
     }
 }
@@ -65,7 +65,7 @@ pub(super) fn lose_volumes(world: &mut World<'_>, core: &[usize]) -> Result<(), 
     if world.variants.init().is_none() || core.len() < world.setting.nodes.max(2) {
         return Ok(());
     }
-    let (mut choices, mut empty) = (Choices::from_seed(world.setting.noise ^ 1), everybody(world));
+    let (mut choices, mut empty) = (Choices::from_seed(world.setting.seed() ^ 1), everybody(world));
     // Members in memory bootstrap once they know that nothing is left.
     let kind = choices.below(if world.setting.memory { 2 } else { 4 });
     if kind == 3 {
@@ -90,7 +90,7 @@ pub(super) fn lose_volumes(world: &mut World<'_>, core: &[usize]) -> Result<(), 
     world.run(world.now + ABSENCE, |world| with_log(world).is_some())?;
     with_log(world).map_or(Ok(()), |node| {
         Err(Violation::new(
-            "I2",
+            Rule::I2,
             format!("{} starts a cluster beside an absent member that has data", name(node)),
         ))
     })

@@ -9,7 +9,7 @@ use super::{Bounds, everybody, highest_term, must, settled};
 use crate::cluster::World;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The number of terms that the core may need until it has settled.
 pub(crate) const MOST_TERMS: u64 = 3;
@@ -33,7 +33,7 @@ pub(super) fn one_is_elected(
         let term = highest_term(world, core);
         let has_moved =
             |world: &World<'_>| world.leader().is_some() || highest_term(world, core) > term;
-        must(world, "V1", within, "the surviving majority holds no election", has_moved)?;
+        must(world, Rule::V1, within, "the surviving majority holds no election", has_moved)?;
         within = bounds.wait;
     }
     Ok(())
@@ -49,7 +49,7 @@ pub(super) fn needed_few_terms(world: &World<'_>, grown: u64) -> Result<(), Viol
     let what = format!(
         "the surviving majority needed {grown} terms for a stable leader, but the limit is {most}"
     );
-    Err(Violation { rule: "V5", what })
+    Err(Violation::new(Rule::V5, what))
 }
 
 /// Checks that no node without a majority still leads.
@@ -62,7 +62,7 @@ pub(super) fn none_leads_alone(world: &World<'_>, core: &[usize]) -> Result<(), 
     for node in others {
         if world.engine(node).is_some_and(Engine::is_leader) {
             let what = format!("{} still leads without a majority", name(node));
-            return Err(Violation { rule: "V6", what });
+            return Err(Violation::new(Rule::V6, what));
         }
     }
     Ok(())
@@ -77,8 +77,8 @@ pub(super) fn are_undisturbed(
     if world.leader().is_none() || keeps_leader(world, core, bounds, bounds.election * 10)? {
         return Ok(());
     }
-    let what = "non-members have replaced the leader of the members".into();
-    Err(Violation { rule: "V8", what })
+    let what = "non-members have replaced the leader of the members";
+    Err(Violation::new(Rule::V8, what))
 }
 
 /// Checks that a connected majority keeps its leader, whatever the other nodes do, and that it is
@@ -100,7 +100,7 @@ pub(super) fn stay(
     if !keeps_leader(world, core, bounds, bounds.election * 50)? {
         let what =
             format!("{} led in term {term} without any fault, but was replaced", name(leader));
-        return Err(Violation { rule: "V6", what });
+        return Err(Violation::new(Rule::V6, what));
     }
     has_preferred_leader(world, core)
 }
@@ -122,7 +122,7 @@ fn keeps_leader(
         if !has_preferences(world) {
             return Ok(false);
         }
-        must(world, "V1", bounds.leader, "there is no leader after a transfer", |world| {
+        must(world, Rule::V1, bounds.leader, "there is no leader after a transfer", |world| {
             settled(world, core)
         })?;
         let priority =
@@ -163,7 +163,7 @@ pub(super) fn has_preferred_leader(world: &World<'_>, core: &[usize]) -> Result<
                 name(other),
                 priority(other)
             );
-            Err(Violation { rule: "V12", what })
+            Err(Violation::new(Rule::V12, what))
         }
     }
 }

@@ -9,7 +9,7 @@ use super::{Bounds, highest_term, must, settled};
 use crate::cluster::World;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// No run waits for so long.
 const TTL: Duration = Duration::from_secs(3_600);
@@ -68,7 +68,7 @@ pub(super) fn end_with_clients(
     if !held.is_empty() {
         must(
             world,
-            "V2",
+            Rule::V2,
             bounds.leader + bounds.request,
             "a client does not stop",
             World::clients_have_answered,
@@ -105,7 +105,7 @@ pub(super) fn end_with_a_node(
     world.stop(node, Duration::ZERO);
     is_soon_gone(world, other, Holder::Node(node), revision, bounds)?;
     let otherwise = format!("{} has stopped, and is not back", name(node));
-    must(world, "V1", bounds.leader, &otherwise, |world| {
+    must(world, Rule::V1, bounds.leader, &otherwise, |world| {
         world.process_run(node) > run && settled(world, core)
     })
 }
@@ -115,14 +115,14 @@ pub(super) fn end_with_a_node(
 fn take(world: &mut World<'_>, holder: Holder, bounds: &Bounds) -> Result<Option<u64>, Violation> {
     let within = bounds.leader + bounds.request;
     let lease = holder.ask(world, Request::Lease { handle: HANDLE, ttl: TTL }, within);
-    must(world, "V2", within * 2, "a lease is not answered", |world| {
+    must(world, Rule::V2, within * 2, "a lease is not answered", |world| {
         world.own_answer(lease).is_some()
     })?;
     let Some(Answer::Leased(Ok(lease))) = world.own_answer(lease) else { return Ok(None) };
     let lease: LeaseId = *lease;
     let set = Request::Batch(Op::set(holder.name(), "held").expires(lease).into());
     let set = holder.ask(world, set, within);
-    must(world, "V2", within * 2, "a batch is not answered", |world| {
+    must(world, Rule::V2, within * 2, "a batch is not answered", |world| {
         world.own_answer(set).is_some()
     })?;
     let Some(Answer::Batched(Ok(set))) = world.own_answer(set) else { return Ok(None) };
@@ -149,7 +149,7 @@ fn is_soon_gone(
         let watch = Request::Watch { range: KeyRange::one(holder.name()), after, with_keys: true };
         let watch = world.ask(asked, watch, within * 2);
         let is_gone = |world: &World<'_>| super::expiry::is_gone(world, watch, &holder.name());
-        must(world, "T4", within, &otherwise, |world| {
+        must(world, Rule::T4, within, &otherwise, |world| {
             is_gone(world) || gap(world, watch).is_some()
         })?;
         match gap(world, watch) {

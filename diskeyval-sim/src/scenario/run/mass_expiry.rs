@@ -10,7 +10,7 @@ use crate::cluster::{KEYS_OF_A_BATCH, World};
 use crate::schedule::plan::KEYS_OF_A_TICK;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 use crate::workload::program::BUDGET;
 
 /// The key that is due last, like a lock whose holder has gone.
@@ -65,7 +65,7 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
     let within = (delay * 2 + near + PAUSE) * (1 + rounds_for(keys + 1)) + LATER;
     world.run(due + within, |_| false)?;
     let read = world.ask(leader, Request::Get { key: LOCK.into(), read: Read::Local }, BUDGET);
-    must(world, "V2", bounds.request, "a read is not answered", |world| {
+    must(world, Rule::V2, bounds.request, "a read is not answered", |world| {
         world.own_answer(read).is_some()
     })?;
     world.move_back(leader);
@@ -77,7 +77,7 @@ pub(super) fn a_lock_does_not_wait_for_other_keys(
             "{} still has a key {within:?} after its time, with {keys} due before it",
             name(leader)
         );
-        return Err(Violation { rule: "T5", what });
+        return Err(Violation::new(Rule::T5, what));
     }
     world.coverage.count("run: many keys have expired at once");
     Ok(())
@@ -94,7 +94,7 @@ fn rounds_for(keys: u32) -> u32 {
 
 /// Waits for the answer to a batch. Returns `false` if it is refused, as it is at a quota.
 fn is_applied(world: &mut World<'_>, batch: Ticket, bounds: &Bounds) -> Result<bool, Violation> {
-    must(world, "V2", bounds.request, "a batch is not answered", |world| {
+    must(world, Rule::V2, bounds.request, "a batch is not answered", |world| {
         world.own_answer(batch).is_some()
     })?;
     Ok(matches!(world.own_answer(batch), Some(Answer::Batched(Ok(_)))))

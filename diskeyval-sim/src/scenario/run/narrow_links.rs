@@ -9,7 +9,7 @@ use super::leaders::has_preferences;
 use super::{Bounds, OWN_KEY, leader_and_spare_follower, must};
 use crate::cluster::World;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The size of a value.
 const SIZE: u32 = 32 << 10;
@@ -38,7 +38,7 @@ pub(super) fn the_leader_stays(
             let set = Command::set(OWN_KEY, world.new_value(SIZE as usize));
             writes.push(world.ask(node, Request::Write(set), within));
         }
-        must(world, "V15", within, "a large value does not cross narrow links", |world| {
+        must(world, Rule::V15, within, "a large value does not cross narrow links", |world| {
             world.leader() != before
                 || writes
                     .iter()
@@ -46,7 +46,7 @@ pub(super) fn the_leader_stays(
         })?;
         if world.leader() != before {
             return Err(Violation::new(
-                "V15",
+                Rule::V15,
                 format!(
                     "{} stops leading, although its links carry {rate} bytes a second",
                     name(leader)

@@ -9,7 +9,7 @@ use super::{fresh_wait, highest_term, must};
 use crate::cluster::World;
 use crate::schedule::choice::Choices;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The key of the write that only one voter keeps.
 const KEY: &str = "order";
@@ -38,7 +38,7 @@ fn prepare(world: &mut World<'_>, choices: &mut Choices<'_>) -> Result<Voters, V
     }
     world.take_down(lagging, false);
     let has_leader = |world: &World<'_>| world.leader().is_some_and(|(node, _)| node != lagging);
-    must(world, "V1", AMPLE, "two voters elect no leader", has_leader)?;
+    must(world, Rule::V1, AMPLE, "two voters elect no leader", has_leader)?;
     // The copy may forget a term, too.
     if choices.chance(1, 2) {
         world.call(good, Request::TransferLeadership { to: None }, AMPLE)?;
@@ -100,15 +100,15 @@ pub(super) fn good_copy_is_in_time(
     world.start(last);
     let is_open =
         |node: usize, world: &World<'_>| world.engine(node).and_then(Engine::found).is_some();
-    must(world, "V1", AMPLE * 2, "a node does not open", |world| is_open(last, world))?;
+    must(world, Rule::V1, AMPLE * 2, "a node does not open", |world| is_open(last, world))?;
     let is_linked =
         |world: &World<'_>| ALL.iter().all(|node| world.connections(*node, (node + 1) % 3) > 0);
-    must(world, "V1", AMPLE, "the nodes do not connect", is_linked)?;
+    must(world, Rule::V1, AMPLE, "the nodes do not connect", is_linked)?;
     await_election(world, &ALL, timeout * 3)?;
     for node in ALL {
         if has(world, node, KEY)? != Some(true) {
             return Err(Violation::new(
-                "O1",
+                Rule::O1,
                 format!("{} lacks an acknowledged write", name(node)),
             ));
         }
@@ -132,7 +132,9 @@ pub(super) fn good_copy_is_late(
     let returns_at = world.now + AMPLE;
     [copy, lagging].into_iter().for_each(|node| world.start(node));
     let timeout = world.setting.election_timeout;
-    must(world, "V1", AMPLE, "two nodes do not connect", |it| it.connections(copy, lagging) > 0)?;
+    must(world, Rule::V1, AMPLE, "two nodes do not connect", |it| {
+        it.connections(copy, lagging) > 0
+    })?;
     await_election(world, &[copy, lagging], fresh_wait(timeout) + timeout * 3)?;
     for _ in 0..choices.below(12) {
         set(world, copy, "after", "yes")?;
@@ -144,9 +146,9 @@ pub(super) fn good_copy_is_late(
     };
     if let Some(found) = has(world, good, KEY)? {
         let what = format!("{} serves with another log, and the key is there: {found}", name(good));
-        return Err(Violation::new("O2", what));
+        return Err(Violation::new(Rule::O2, what));
     }
-    must(world, "O2", AMPLE, "the node with the lost write does not halt", has_halted)?;
+    must(world, Rule::O2, AMPLE, "the node with the lost write does not halt", has_halted)?;
     world.coverage.count("returns: an old copy, and the good one halts");
     set(world, lagging, "after", "yes").map(drop)
 }
@@ -158,10 +160,10 @@ pub(super) fn copy_is_of_a_sole_voter(
     choices: &mut Choices<'_>,
 ) -> Result<(), Violation> {
     let id = |node: usize| NodeId::new(name(node).as_str()).expect("a valid name");
-    let backup = world.back_up("O7", 0, Duration::ZERO)?;
+    let backup = world.back_up(Rule::O7, 0, Duration::ZERO)?;
     world.lose_all_volumes(&ALL);
     world.start(0);
-    world.restore("O7", 0, backup)?;
+    world.restore(Rule::O7, 0, backup)?;
     world.copy_directory(0);
     world.start(0);
     set(world, 0, "before", "yes")?;
@@ -179,7 +181,7 @@ pub(super) fn copy_is_of_a_sole_voter(
         Request::ChangeMembers { change: MemberChange::Reconfigure { members } },
         AMPLE,
     )?;
-    await_leader(world, &ALL, "O7", AMPLE)?;
+    await_leader(world, &ALL, Rule::O7, AMPLE)?;
     set(world, 0, KEY, "paid")?;
     let timeout = world.setting.election_timeout;
     pause(world, timeout * 2)?;
@@ -208,19 +210,19 @@ pub(super) fn copy_is_of_a_sole_voter(
             }
             if found.contains(&true) == found.contains(&false) {
                 let what = format!("the nodes that serve have {key}: {found:?}");
-                return Err(Violation::new("O7", what));
+                return Err(Violation::new(Rule::O7, what));
             }
         }
     } else {
         if has(world, 0, KEY)? == Some(false) {
-            return Err(Violation::new("O7", "an old copy serves beside the later members"));
+            return Err(Violation::new(Rule::O7, "an old copy serves beside the later members"));
         }
-        await_leader(world, &ALL, "O7", AMPLE)?;
+        await_leader(world, &ALL, Rule::O7, AMPLE)?;
         // It is a voter like the others again.
         let to = Some(id(0));
         world.call(0, Request::TransferLeadership { to }, AMPLE)?;
         let leads = |world: &World<'_>| world.engine(0).is_some_and(Engine::is_leader);
-        must(world, "O7", AMPLE, "the node of the old copy cannot lead", leads)?;
+        must(world, Rule::O7, AMPLE, "the node of the old copy cannot lead", leads)?;
     }
     world.coverage.count("returns: an old copy of a sole voter");
     Ok(())
@@ -236,14 +238,17 @@ fn await_election(
     let leads = |world: &World<'_>| {
         nodes.iter().any(|node| world.engine(*node).is_some_and(Engine::is_leader))
     };
-    must(world, "O3", AMPLE, "there is no leader", leads)?;
+    must(world, Rule::O3, AMPLE, "there is no leader", leads)?;
     let splits = world.elections_between(term, highest_term(world, nodes)).saturating_sub(1);
     let trips = (world.setting.delay.1 + world.setting.disk.1) * 20;
     let per_split = world.setting.election_timeout * 2;
     let (took, limit) =
         (world.now.since(began), limit + trips + per_split * u32::try_from(splits).unwrap_or(0));
     if took > limit {
-        return Err(Violation::new("O3", format!("an election takes {took:?}, and not {limit:?}")));
+        return Err(Violation::new(
+            Rule::O3,
+            format!("an election takes {took:?}, and not {limit:?}"),
+        ));
     }
-    await_leader(world, nodes, "O1", AMPLE)
+    await_leader(world, nodes, Rule::O1, AMPLE)
 }

@@ -8,7 +8,7 @@ use diskeyval_core::{Answer, Doubt, Error, Op, Request};
 use super::{Bounds, LONGEST_BUDGET, must};
 use crate::cluster::World;
 use crate::schedule::plan::Rest;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 const KEY: &str = "outside";
 
@@ -36,10 +36,10 @@ pub(super) fn clients_go_on(
         return Ok(false);
     }
     // Their programs always wait for something.
-    if !world.setting.has_programs() {
+    if !world.setting.programs {
         must(
             world,
-            "V2",
+            Rule::V2,
             LONGEST_BUDGET + PAGE_AFTER_GAP,
             "a client has an unanswered request",
             World::clients_have_answered,
@@ -52,7 +52,7 @@ pub(super) fn clients_go_on(
     let write = |client: u64| Request::Batch(Op::set(KEY, client.to_string()).into());
     // Some clusters take no batch yet, because members run the release before.
     let first = world.ask(core[0], write(0), bounds.request * 2);
-    must(world, "V2", bounds.request * 2, "a batch is not answered", |world| {
+    must(world, Rule::V2, bounds.request * 2, "a batch is not answered", |world| {
         world.own_answer(first).is_some()
     })?;
     if !matches!(world.own_answer(first), Some(Answer::Batched(Ok(_)))) {
@@ -68,7 +68,7 @@ pub(super) fn clients_go_on(
             let is_written = |world: &World<'_>| {
                 matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))))
             };
-            must(world, "C3", within, &otherwise, |world| {
+            must(world, Rule::C3, within, &otherwise, |world| {
                 is_written(world)
                     || may_lose_session && world.own_answer(ticket).is_some_and(has_lost_session)
             })?;

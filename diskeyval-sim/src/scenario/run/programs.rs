@@ -6,9 +6,9 @@ use core::time::Duration;
 use diskeyval_core::{Answer, Command, Request, Ticket};
 
 use super::outside::time_to_be_served;
-use super::{Bounds, await_answers, converge, explained, must, too_late, work_under_load};
+use super::{Bounds, await_answers, converge, explained, must, too_late};
 use crate::cluster::World;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 pub(super) fn finish(
     world: &mut World<'_>,
@@ -30,7 +30,7 @@ pub(super) fn finish(
         if world.now >= end {
             return Err(too_late(
                 world,
-                "V2",
+                Rule::V2,
                 bounds.leader,
                 "a node of the surviving majority accepts no write",
             ));
@@ -43,7 +43,7 @@ pub(super) fn finish(
             let ticket = world.ask_client_now(client, write(), within * 2);
             must(
                 world,
-                "C3",
+                Rule::C3,
                 within,
                 &format!("c{client} finds no node that serves it"),
                 |world| world.own_answer(ticket).is_some(),
@@ -57,7 +57,8 @@ pub(super) fn finish(
     }
     world.end_program();
     await_answers(world, core, bounds)?;
-    work_under_load(world, core, bounds)?;
+    #[cfg(feature = "simulator")]
+    super::exercises::work_under_load(world, core, bounds)?;
     converge(world, core, bounds)?;
     world.finish(core)
 }
@@ -90,14 +91,14 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
     );
     Err(match world.variants.is_of_user() {
         true => Violation::new(
-            "P1",
+            Rule::P1,
             format!(
                 "{what} {within:?} after the faults; `Builder::patience` gives it longer. The \
                  nodes report: {}",
                 explained(world)
             ),
         ),
-        false => too_late(world, "P1", within, &what),
+        false => too_late(world, Rule::P1, within, &what),
     })
 }
 
@@ -105,13 +106,15 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
 /// the store.
 pub(super) fn blame(world: &World<'_>, violation: Violation) -> Violation {
     let is_of_progress = world.variants.is_of_user()
-        && ["V1", "V2", "V3", "V4", "C3", "A3", "A6"].contains(&violation.rule);
+        && [Rule::V1, Rule::V2, Rule::V3, Rule::V4, Rule::C3, Rule::A3, Rule::A6]
+            .into_iter()
+            .any(|rule| violation.rule == rule);
     if !is_of_progress || !world.program_ended_node_within(Duration::from_secs(15)) {
         return violation;
     }
     let remedy = "Call `wait_serving` at the start, and repeat calls whose errors are retryable";
     Violation::new(
-        "P4",
+        Rule::P4,
         format!(
             "the cluster does not recover, while the program ends its nodes without a signal. \
              {remedy}. ({violation})"

@@ -10,7 +10,7 @@ use super::{Bounds, must, settled};
 use crate::cluster::{LOAD_PREFIX, World};
 use crate::schedule::plan::Rest;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The keys that fill the state have numbers from here on, after those of any load.
 const FIRST_KEY: usize = 1 << 20;
@@ -47,7 +47,7 @@ pub(super) fn make_room(
         };
         must(
             world,
-            "M2",
+            Rule::M2,
             bounds.request,
             &format!("{} does not delete keys", name(node)),
             is_done,
@@ -94,12 +94,12 @@ pub(super) fn work_goes_on_at_the_quota(
         let view = view(world, node, bounds)?;
         if view.get(LEASED.as_bytes()).is_none() {
             return Err(Violation::new(
-                "M2",
+                Rule::M2,
                 format!("{} loses its lease at the quota", name(node)),
             ));
         }
         if view.get(EXPIRING.as_bytes()).is_some() {
-            return Err(Violation::new("M2", "a key does not expire at the quota"));
+            return Err(Violation::new(Rule::M2, "a key does not expire at the quota"));
         }
         answer(world, node, Request::EndLease { handle: HANDLE }, bounds)?;
     }
@@ -128,7 +128,7 @@ fn clean_up(
     for (what, batch) in writes {
         if let Answer::Batched(Err(error)) = answer(world, node, Request::Batch(batch), bounds)? {
             return Err(Violation::new(
-                "M2",
+                Rule::M2,
                 format!("{} answers a {what} at the quota: {error}", name(node)),
             ));
         }
@@ -163,15 +163,15 @@ fn fill(
                         "a new key takes the state to {bytes} bytes, but a member has a quota of \
                          {quota}"
                     );
-                    return Err(Violation::new("M2", what));
+                    return Err(Violation::new(Rule::M2, what));
                 }
             }
             Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. }))) if size == 0 => break,
             Answer::Written(Err(Error::Refused(Refusal::OutOfMemory { .. }))) => size /= 2,
             other => {
-                let said = crate::workload::clients::tell(&other);
+                let said = crate::trace::texts::describe_answer(&other);
                 return Err(Violation::new(
-                    "M2",
+                    Rule::M2,
                     format!("{} answers a write near the quota: {said}", name(node)),
                 ));
             }
@@ -195,15 +195,17 @@ fn replace_a_follower(
     world.start(follower);
     let otherwise =
         format!("{} has lost its disk at the quota, and is not admitted", name(follower));
-    must(world, "M2", super::RECONNECT + bounds.leader, &otherwise, |world| settled(world, core))
+    must(world, Rule::M2, super::RECONNECT + bounds.leader, &otherwise, |world| {
+        settled(world, core)
+    })
 }
 
 fn view(world: &mut World<'_>, node: usize, bounds: &Bounds) -> Result<View, Violation> {
     match answer(world, node, Request::ViewWith { read: Read::Linearizable }, bounds)? {
         Answer::Viewed(Ok(view)) => Ok(view),
         other => {
-            let said = crate::workload::clients::tell(&other);
-            Err(Violation::new("M2", format!("{} answers a read: {said}", name(node))))
+            let said = crate::trace::texts::describe_answer(&other);
+            Err(Violation::new(Rule::M2, format!("{} answers a read: {said}", name(node))))
         }
     }
 }
@@ -216,6 +218,8 @@ fn answer(
 ) -> Result<Answer, Violation> {
     let ticket = world.ask(node, request, bounds.request * 2);
     let otherwise = format!("{} does not answer", name(node));
-    must(world, "V2", bounds.request * 3, &otherwise, |world| world.own_answer(ticket).is_some())?;
+    must(world, Rule::V2, bounds.request * 3, &otherwise, |world| {
+        world.own_answer(ticket).is_some()
+    })?;
     Ok(world.own_answer(ticket).cloned().expect("it was answered"))
 }

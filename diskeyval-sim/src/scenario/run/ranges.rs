@@ -6,7 +6,7 @@ use diskeyval_core::{Answer, Batch, KeyRange, Op, Read, Request, Scan, Ticket};
 use super::outside::time_to_be_served;
 use super::{Bounds, must};
 use crate::cluster::World;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// More than a page has.
 const KEYS: usize = 1_200;
@@ -32,7 +32,7 @@ pub(super) fn end_together(world: &mut World<'_>, bounds: &Bounds) -> Result<(),
     for some in keys.chunks(AT_ONCE) {
         let batch: Vec<Op> = some.iter().map(|number| Op::set(key(*number), "v")).collect();
         let ticket = world.ask_client_now(client, Request::Batch(Batch::from(batch)), within);
-        must(world, "C3", within, "a client cannot write many keys", |world| {
+        must(world, Rule::C3, within, "a client cannot write many keys", |world| {
             matches!(world.own_answer(ticket), Some(Answer::Batched(Ok(_))))
         })?;
     }
@@ -45,7 +45,7 @@ pub(super) fn end_together(world: &mut World<'_>, bounds: &Bounds) -> Result<(),
     let ranges = (0..SCANS).map(|scan| KeyRange::between("range", format!("rangf{scan}")));
     let mut open: Vec<Ticket> = ranges.map(|range| ask(world, range.into())).collect();
     while !open.is_empty() {
-        must(world, "C6", within, "a client does not answer a scan", |world| {
+        must(world, Rule::C6, within, "a client does not answer a scan", |world| {
             open.iter().all(|ticket| world.own_answer(*ticket).is_some())
         })?;
         let mut next = Vec::new();
@@ -55,10 +55,10 @@ pub(super) fn end_together(world: &mut World<'_>, bounds: &Bounds) -> Result<(),
                 // Its next page was at the former node.
                 _ if world.connections_of_client(client) != served => return Ok(()),
                 answer => {
-                    let said = answer.as_ref().map(crate::workload::clients::tell);
+                    let said = answer.as_ref().map(crate::trace::texts::describe_answer);
                     let what =
                         format!("c{client} cannot read {SCANS} ranges at the same time: {said:?}");
-                    return Err(Violation { rule: "C6", what });
+                    return Err(Violation::new(Rule::C6, what));
                 }
             }
         }

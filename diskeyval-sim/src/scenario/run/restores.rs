@@ -10,7 +10,7 @@ use super::{Bounds, must};
 use crate::cluster::World;
 use crate::schedule::choice::Choices;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The date of a backup.
 const DATE: Duration = Duration::from_secs(1_800_000_000);
@@ -27,7 +27,7 @@ pub(super) fn one_cluster_serves(
     choices: &mut Choices<'_>,
 ) -> Result<(), Violation> {
     set(world, 0, "saved", "yes")?;
-    let backup = world.back_up("O4", 0, DATE)?;
+    let backup = world.back_up(Rule::O4, 0, DATE)?;
     let (first, is_lost) = (choices.place(3), choices.chance(1, 2));
     let count = if is_lost { 1 + choices.place(3) } else { 1 };
     let restored: Vec<usize> = (0..count).map(|nth| (first + nth) % 3).collect();
@@ -37,7 +37,7 @@ pub(super) fn one_cluster_serves(
     for node in &restored {
         world.take_down(*node, true);
         world.start(*node);
-        world.restore("O4", *node, backup.clone())?;
+        world.restore(Rule::O4, *node, backup.clone())?;
     }
     for nth in 0..3 {
         world.start((first + nth) % 3);
@@ -50,16 +50,19 @@ pub(super) fn one_cluster_serves(
     // An outage of the others must release nothing.
     others.into_iter().for_each(|node| world.take_down(node, false));
     if world.run(world.now + AMPLE, are_too_many)? {
-        return Err(Violation::new("O4", "a restored node serves beside another cluster"));
+        return Err(Violation::new(Rule::O4, "a restored node serves beside another cluster"));
     }
     for node in others {
         world.start(node);
         world.take_down(node, true);
         world.start(node);
     }
-    must(world, "O4", AMPLE, "the only restored node does not serve", |it| leads(it, first))?;
+    must(world, Rule::O4, AMPLE, "the only restored node does not serve", |it| leads(it, first))?;
     if has(world, first, "saved")? != Some(true) {
-        return Err(Violation::new("O4", format!("{} lacks the keys of the backup", name(first))));
+        return Err(Violation::new(
+            Rule::O4,
+            format!("{} lacks the keys of the backup", name(first)),
+        ));
     }
     world.coverage.count("returns: restored directories");
     Ok(())
@@ -84,15 +87,15 @@ pub(super) fn no_lock_is_given_away(
     let known = whole(choices.span((SECOND * 3, MINUTE * 2)));
     let unknown = whole(choices.span((SECOND * 3, MINUTE)));
     let has_known = try_lock(world, b'k', known)?;
-    let backup = world.back_up("O4", 0, DATE)?;
+    let backup = world.back_up(Rule::O4, 0, DATE)?;
     if !has_known || !try_lock(world, b'u', unknown)? {
-        return Err(Violation::new("O5", "a cluster that `init` has started grants no lock"));
+        return Err(Violation::new(Rule::O5, "a cluster that `init` has started grants no lock"));
     }
     // The holders have renewed their locks until now, however old the backup is.
     let (stopped_at, age) = (world.now, *choices.pick(&[Duration::ZERO, MINUTE, MINUTE * 600]));
     world.lose_all_volumes(&ALL);
     world.start(0);
-    world.restore("O4", 0, backup.as_of(DATE + age))?;
+    world.restore(Rule::O4, 0, backup.as_of(DATE + age))?;
     ALL.into_iter().for_each(|node| world.start(node));
     set(world, 0, "key", "at once")?;
     let restart_at = world.now + choices.span((Duration::ZERO, MINUTE * 2));
@@ -109,10 +112,13 @@ pub(super) fn no_lock_is_given_away(
             let ttl = if world.setting.lease { ttl * 19 / 20 } else { ttl };
             if is_taken && passed < ttl {
                 let what = format!("a lock of {ttl:?} is given away after {passed:?}");
-                return Err(Violation::new("O5", what));
+                return Err(Violation::new(Rule::O5, what));
             }
             if passed > ttl.max(MINUTE) * 9 / 8 + AMPLE {
-                return Err(Violation::new("O5", format!("no lock is granted after {passed:?}")));
+                return Err(Violation::new(
+                    Rule::O5,
+                    format!("no lock is granted after {passed:?}"),
+                ));
             }
             locks.retain(|(other, _)| !is_taken || *other != letter);
         }
@@ -129,7 +135,7 @@ pub(super) fn tokens_rise_and_nobody_follows(
     choices: &mut Choices<'_>,
 ) -> Result<(), Violation> {
     if let Some(client) = write_by_clients(world)?.into_iter().position(|is_served| !is_served) {
-        return Err(Violation::new("C3", format!("client {client} is not served")));
+        return Err(Violation::new(Rule::C3, format!("client {client} is not served")));
     }
     let last = set(world, 0, "token", "old")?;
     world.lose_all_volumes(&ALL);
@@ -138,10 +144,10 @@ pub(super) fn tokens_rise_and_nobody_follows(
     init(world, choices)?;
     let first = set(world, 0, "token", "new")?;
     if first <= last {
-        return Err(Violation::new("O6", format!("the revision {first} follows {last}")));
+        return Err(Violation::new(Rule::O6, format!("the revision {first} follows {last}")));
     }
     if let Some(client) = write_by_clients(world)?.into_iter().position(|is_served| is_served) {
-        return Err(Violation::new("O6", format!("client {client} follows an empty cluster")));
+        return Err(Violation::new(Rule::O6, format!("client {client} follows an empty cluster")));
     }
     world.coverage.count("returns: init after a loss");
     Ok(())
@@ -177,7 +183,7 @@ pub(super) fn hide_recovered_directories(
             world.take_down(node, false);
             world.isolate(node, AMPLE);
             world.start(node);
-            must(world, "O4", AMPLE, "a recovered node waits for silent addresses", |world| {
+            must(world, Rule::O4, AMPLE, "a recovered node waits for silent addresses", |world| {
                 leads(world, node)
             })?;
             pause(world, bounds.request)?;

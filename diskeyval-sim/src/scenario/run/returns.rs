@@ -10,8 +10,8 @@ use crate::cluster::World;
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::Return;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
-use crate::workload::clients::tell;
+use crate::trace::observe::{Rule, Violation};
+use crate::trace::texts::describe_answer;
 
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
@@ -19,7 +19,7 @@ pub(super) const ALL: [usize; 3] = [0, 1, 2];
 pub(super) const AMPLE: Duration = Duration::from_secs(15);
 
 pub(super) fn run(world: &mut World<'_>, case: Return) -> Result<(), Violation> {
-    let choices = &mut Choices::from_seed(!world.setting.noise);
+    let choices = &mut Choices::from_seed(!world.setting.seed());
     init(world, choices)?;
     match case {
         Return::OldCopy => old_copies::good_copy_is_in_time(world, choices),
@@ -35,13 +35,13 @@ pub(super) fn run(world: &mut World<'_>, case: Return) -> Result<(), Violation> 
 /// Calls `init` at any node, and waits until all serve.
 pub(super) fn init(world: &mut World<'_>, choices: &mut Choices<'_>) -> Result<(), Violation> {
     world.init(choices.place(ALL.len()), Request::Init, AMPLE);
-    await_leader(world, &ALL, "I3", AMPLE)
+    await_leader(world, &ALL, Rule::I3, AMPLE)
 }
 
 pub(super) fn await_leader(
     world: &mut World<'_>,
     nodes: &[usize],
-    rule: &'static str,
+    rule: Rule,
     within: Duration,
 ) -> Result<(), Violation> {
     must(world, rule, within, "the nodes that run do not serve", |world| settled(world, nodes))
@@ -61,8 +61,8 @@ pub(super) fn set(
     match world.call(node, Request::Write(Command::set(key.to_owned(), value.to_owned())), AMPLE)? {
         Some(Answer::Written(Ok(outcome))) => Ok(outcome.revision()),
         other => {
-            let said = other.as_ref().map(tell);
-            Err(Violation::new("V2", format!("{} answers a write with {said:?}", name(node))))
+            let said = other.as_ref().map(describe_answer);
+            Err(Violation::new(Rule::V2, format!("{} answers a write with {said:?}", name(node))))
         }
     }
 }

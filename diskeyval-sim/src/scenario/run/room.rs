@@ -9,7 +9,7 @@ use diskeyval_core::{Answer, Command, Engine, Outcome, Request};
 use super::{Bounds, OWN_KEY, go_on, must};
 use crate::cluster::World;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The size of a write. A few of these fill the preallocated segments of a node.
 const LARGE: usize = 20 << 10;
@@ -40,7 +40,7 @@ pub(super) fn go_on_beside_a_full_disk(
         let leads_on = |world: &World<'_>| world.leader().is_some_and(|(leader, _)| leader != full);
         must(
             world,
-            "V10",
+            Rule::V10,
             bounds.leader,
             "a node with a full disk leads, although others have space",
             leads_on,
@@ -52,7 +52,7 @@ pub(super) fn go_on_beside_a_full_disk(
     let has_room = |world: &World<'_>| !is_full(world, full);
     must(
         world,
-        "V10",
+        Rule::V10,
         bounds.leader + PAUSE,
         "a disk has space again, but its node does not notice",
         has_room,
@@ -94,5 +94,5 @@ fn write(
     let is_taken = |world: &World<'_>| {
         matches!(world.own_answer(write), Some(Answer::Written(Ok(Outcome::Set { .. }))))
     };
-    must(world, "V10", within, &otherwise, is_taken)
+    must(world, Rule::V10, within, &otherwise, is_taken)
 }

@@ -12,7 +12,7 @@ use diskeyval_core::{Term, Ticket};
 use super::{Bounds, go_on, leader_and_spare_follower, settled};
 use crate::cluster::World;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The period of a CPU limit, and the time between two writes.
 const STEP: Duration = Duration::from_millis(100);
@@ -77,7 +77,7 @@ pub(super) fn one_is_sick(
         has_stayed(world, before)?;
     } else if world.leader().is_none_or(|(leader, _)| leader == sick) {
         return Err(Violation::new(
-            "V16",
+            Rule::V16,
             format!("no healthy node has replaced {} within {within:?}", name(sick)),
         ));
     } else {
@@ -138,7 +138,7 @@ pub(super) fn all_links_are_bad(
             "all links are equally bad, and the leader changes {changes} times in {lasting:?}; \
              the limit is {most}"
         );
-        return Err(Violation::new("V17", what));
+        return Err(Violation::new(Rule::V17, what));
     }
     world.coverage.count("run: all links were equally bad");
     heal(world, core)
@@ -148,7 +148,7 @@ fn has_stayed(world: &World<'_>, before: Option<(usize, Term)>) -> Result<(), Vi
     match world.leader() == before {
         true => Ok(()),
         false => Err(Violation::new(
-            "V17",
+            Rule::V17,
             "the leader has changed, although no majority has gained by that".to_owned(),
         )),
     }

@@ -6,7 +6,7 @@ use diskeyval_core::{Answer, Expiry, Op, Request};
 use super::{Bounds, OWN_KEY, leader_and_spare_follower, must};
 use crate::cluster::World;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The size of the value.
 const SIZE: usize = 32 << 10;
@@ -41,7 +41,7 @@ pub(super) fn make_a_snapshot_due(
     {
         let otherwise =
             format!("{} has touched {touched} bytes, and takes no snapshot", name(node));
-        must(world, "M3", bounds.request, &otherwise, |world| snapshots(world) > before)?;
+        must(world, Rule::M3, bounds.request, &otherwise, |world| snapshots(world) > before)?;
         world.coverage.count("run: small changes of a large value have caused a snapshot");
     }
     Ok(())
@@ -55,7 +55,7 @@ fn all_succeed(
 ) -> Result<bool, Violation> {
     let tickets: Vec<_> =
         requests.into_iter().map(|request| world.ask(node, request, bounds.request)).collect();
-    must(world, "V2", bounds.request * 2, "a request is not answered", |world| {
+    must(world, Rule::V2, bounds.request * 2, "a request is not answered", |world| {
         tickets.iter().all(|ticket| world.own_answer(*ticket).is_some())
     })?;
     Ok(tickets.iter().all(|ticket| {

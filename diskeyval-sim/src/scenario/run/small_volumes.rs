@@ -6,7 +6,7 @@ use diskeyval_core::{Answer, Engine, Metrics, Request};
 use super::{Bounds, converge, leader_and_spare_follower, must};
 use crate::cluster::World;
 use crate::trace::notes::name;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The size of a value.
 const SIZE: usize = 8_000;
@@ -49,7 +49,7 @@ pub(super) fn writes_go_on(
     let taken = metrics(world).snapshots_taken - before;
     if taken > 2 * SEGMENTS {
         return Err(Violation::new(
-            "V18",
+            Rule::V18,
             format!("{} writes {taken} snapshots for {SEGMENTS} segments", name(leader)),
         ));
     }
@@ -59,7 +59,7 @@ pub(super) fn writes_go_on(
         core.iter().for_each(|node| world.set_volume(*node, bytes));
         must(
             world,
-            "V18",
+            Rule::V18,
             bounds.request,
             "the status is wrong about the size of a volume",
             |world| {
@@ -79,16 +79,17 @@ fn write(
     key: usize,
 ) -> Result<(), Violation> {
     let write = world.write_value(core[0], key, SIZE);
-    must(world, "V18", bounds.request, "a write on small volumes does not succeed", |world| {
+    must(world, Rule::V18, bounds.request, "a write on small volumes does not succeed", |world| {
         matches!(world.own_answer(write), Some(Answer::Written(Ok(_))))
     })?;
     match core
         .iter()
         .find(|node| world.engine(**node).is_some_and(|engine| engine.burden().disk_full))
     {
-        Some(full) => {
-            Err(Violation::new("V18", format!("the log of {} has filled its volume", name(*full))))
-        }
+        Some(full) => Err(Violation::new(
+            Rule::V18,
+            format!("the log of {} has filled its volume", name(*full)),
+        )),
         None => Ok(()),
     }
 }

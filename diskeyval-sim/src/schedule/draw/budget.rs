@@ -27,27 +27,27 @@ const LEASES: u32 = 2;
 /// Ends the fault phase of a plan early, if it is long or has much work. What happens until then
 /// stays the same.
 pub(super) fn shorten(plan: &mut Plan) {
-    // The lowest digits select variants of a run.
+    // The lowest digits select the habits.
     if (plan.setting.noise / 30).is_multiple_of(UNCUT) {
         return;
     }
-    let mut asks = plan.deeds.iter().filter(|deed| matches!(deed.what, What::Ask(_)));
-    let end = match plan.setting.has_programs() {
+    let mut asks = plan.steps.iter().filter(|step| matches!(step.what, What::Ask(_)));
+    let end = match plan.setting.programs {
         // Programs make their requests themselves, several times as many.
         true => SHORTEST,
         false => asks
             .nth(WORK / plan.setting.nodes)
-            .map_or(LONGEST, |deed| deed.at.clamp(SHORTEST, LONGEST)),
+            .map_or(LONGEST, |step| step.at.clamp(SHORTEST, LONGEST)),
     };
     plan.setting.hostile = plan.setting.hostile.min(end);
-    plan.deeds.retain(|deed| deed.at < end);
+    plan.steps.retain(|step| step.at < end);
 }
 
 /// Lets a holder of many leases end one instead of asking for another.
 pub(super) fn limit_leases(plan: &mut Plan) {
     let mut held: SmallMap<u64, u32> = SmallMap::new();
-    for deed in &mut plan.deeds {
-        let What::Ask(ask) = &mut deed.what else { continue };
+    for step in &mut plan.steps {
+        let What::Ask(ask) = &mut step.what else { continue };
         let leases = held
             .entry(if ask.client < OUTSIDE { ask.node as u64 } else { ask.client })
             .or_default();
@@ -76,8 +76,8 @@ mod tests {
             let mut plan = whole.clone();
             shorten(&mut plan);
             assert_eq!(plan.check(), Ok(()));
-            assert!(whole.deeds.starts_with(&plan.deeds), "seed {seed}");
-            assert!(plan.deeds.iter().all(|deed| deed.at < plan.setting.hostile), "seed {seed}");
+            assert!(whole.steps.starts_with(&plan.steps), "seed {seed}");
+            assert!(plan.steps.iter().all(|step| step.at < plan.setting.hostile), "seed {seed}");
             long += usize::from(plan.setting.hostile > LONGEST);
         }
         assert!((1..30).contains(&long), "{long}");
@@ -91,9 +91,9 @@ mod tests {
         let lines =
             [lease(1, 1), lease(2, 1), lease(1, 2), lease(OUTSIDE, 1), lease(3, 1), lease(1, 1)]
                 .concat();
-        let mut plan = Plan::parse(&format!("diskeyval schedule 1\n{lines}")).expect("a schedule");
+        let mut plan = Plan::parse(&format!("diskeyval schedule 2\n{lines}")).expect("a schedule");
         limit_leases(&mut plan);
-        let ends = plan.deeds.iter().map(|deed| deed.to_string().contains("end-lease"));
+        let ends = plan.steps.iter().map(|step| step.to_string().contains("end-lease"));
         assert!(ends.eq([false, false, false, false, true, false]), "{plan}");
     }
 }

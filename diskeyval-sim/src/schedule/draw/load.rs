@@ -6,16 +6,15 @@
 
 use core::time::Duration;
 
-use super::{Wishes, draw_deeds, draw_setting, draw_target};
+use super::{Wishes, draw_setting, draw_steps, draw_target};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::BUDGET;
 use crate::schedule::plan::KEYS_OF_A_TICK;
-use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Group};
-use crate::schedule::plan::{
-    Ask, Deed, Disturbance, Plan, Request, Rest, Setting, Target, Targets, What,
-};
+use crate::schedule::plan::extra::{ExtraSetting, Group};
+use crate::schedule::plan::{Action, Ask, Plan, Request, Rest, Setting, Step, Target, What};
+use crate::schedule::targets::Targets;
 
 /// The length of the fault phase. The load makes up for it.
 const HOSTILE: Duration = Duration::from_secs(4);
@@ -55,12 +54,12 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     };
     let mut setting =
         Setting { doomed: false, ruin: false, steady: false, ..draw_setting(choices, wishes) };
-    let mut deeds = Vec::new();
+    let mut steps = Vec::new();
     match theme {
         Theme::Overload => {
             setting.log_bytes = *choices.pick(&[1 << 30, 1 << 20, 200_000]);
             let keys = *choices.pick(&[1, 1, 4, 16]);
-            draw_overload(choices, wishes, &setting, keys, &mut deeds);
+            draw_overload(choices, wishes, &setting, keys, &mut steps);
         }
         Theme::Regions => {
             keep_all_nodes(&mut setting);
@@ -70,22 +69,22 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
             let (election_timeout, heartbeat) = (Duration::from_secs(1), millis(choices, 15, 50));
             let delay = (longest * between(choices, 5, 10) / 10, longest);
             setting = Setting { election_timeout, heartbeat, delay, disk, log_bytes, ..setting };
-            deeds.push(ExtraSetting::NarrowLinks { rate: between(choices, 12_000, 30_000) }.deed());
-            deeds.push(ExtraSetting::SmallChanges { writes: between(choices, 30, 60) }.deed());
+            steps.push(ExtraSetting::NarrowLinks { rate: between(choices, 12_000, 30_000) }.step());
+            steps.push(ExtraSetting::SmallChanges { writes: between(choices, 30, 60) }.step());
         }
         Theme::CatchUp => {
             keep_all_nodes(&mut setting);
             setting.log_bytes = *choices.pick(&[1 << 30, 8 << 20]);
             let (bytes, empty) = (between(choices, 400_000, 800_000), choices.chance(1, 2));
             let (delay, rate) = (millis(choices, 5, 60), between(choices, 300_000, 3_000_000));
-            deeds.push(ExtraSetting::CatchUp { bytes, delay, rate, empty }.deed());
+            steps.push(ExtraSetting::CatchUp { bytes, delay, rate, empty }.step());
         }
         Theme::Quota => {
             if choices.chance(1, 2) {
                 keep_all_nodes(&mut setting);
             }
-            draw_quotas(choices, &setting, &mut deeds);
-            draw_overload(choices, wishes, &setting, 1 << 20, &mut deeds);
+            draw_quotas(choices, &setting, &mut steps);
+            draw_overload(choices, wishes, &setting, 1 << 20, &mut steps);
         }
         Theme::Machines => {
             let Setting { noise, nodes, hostile, lease, buffer, torn, .. } = setting;
@@ -98,18 +97,18 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
                 compact_every: 320 << 10,
                 ..Setting::plain(nodes)
             };
-            deeds.push(draw_machines(choices).deed());
+            steps.push(draw_machines(choices).step());
         }
-        Theme::Burst => draw_burst(choices, &setting, &mut deeds),
+        Theme::Burst => draw_burst(choices, &setting, &mut steps),
         Theme::MassExpiry => {
             keep_all_nodes(&mut setting);
             let Setting { log_bytes, delay, disk, .. } = Setting::plain(nodes);
             setting = Setting { log_bytes, delay, disk, lease: false, ..setting };
             let keys = 5 * KEYS_OF_A_TICK + between(choices, 0, 200);
-            deeds.push(ExtraSetting::MassExpiry { keys }.deed());
+            steps.push(ExtraSetting::MassExpiry { keys }.step());
         }
     }
-    let mut plan = draw_deeds(choices, wishes, setting, deeds);
+    let mut plan = draw_steps(choices, wishes, setting, steps);
     if theme == Theme::Quota {
         leave_room(&mut plan);
     }
@@ -139,21 +138,21 @@ fn draw_machines(choices: &mut Choices<'_>) -> ExtraSetting {
 }
 
 /// Draws a small quota for all nodes. In half of the runs, some have a smaller one.
-fn draw_quotas(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_quotas(choices: &mut Choices<'_>, setting: &Setting, steps: &mut Vec<Step>) {
     let (all, bytes) = ((1 << setting.nodes) - 1, between(choices, LEAST_QUOTA, 4 * LEAST_QUOTA));
-    deeds.push(ExtraSetting::Quota { group: Group(all), bytes }.deed());
+    steps.push(ExtraSetting::Quota { group: Group(all), bytes }.step());
     if choices.chance(1, 2) {
         let (group, bytes) =
             (Group(between(choices, 1, all)), between(choices, LEAST_QUOTA, bytes));
-        deeds.push(ExtraSetting::Quota { group, bytes }.deed());
+        steps.push(ExtraSetting::Quota { group, bytes }.step());
     }
 }
 
 /// Keeps the values of the standard clients small. The recovery phase deletes only the keys of the
 /// load.
 fn leave_room(plan: &mut Plan) {
-    for deed in &mut plan.deeds {
-        if let What::Ask(Ask { request: Request::SetLarge(size), .. }) = &mut deed.what {
+    for step in &mut plan.steps {
+        if let What::Ask(Ask { request: Request::SetLarge(size), .. }) = &mut step.what {
             *size %= 2_000;
         }
     }
@@ -172,12 +171,12 @@ fn draw_overload(
     wishes: &Wishes,
     setting: &Setting,
     keys: u32,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     let (begin, lasting) = (setting.hostile / 4, setting.hostile * between(choices, 3, 7) / 10);
     let (rate, size) = *choices.pick(&[(50, 32 << 10), (100, 16 << 10), (150, 4_000), (200, 500)]);
-    let load = ExtraFault::Load { rate, size, keys };
-    deeds.push(load.deed(begin, draw_target(choices, setting), lasting));
+    let node = draw_target(choices, setting).into();
+    steps.push(Action::Load { node, rate, size, keys }.at(begin, lasting));
     if wishes.faults.is_some() {
         return;
     }
@@ -192,35 +191,29 @@ fn draw_overload(
             2 => Fault::SlowDisk,
             _ => {
                 let (delay, rate) = (millis(choices, 10, 150), between(choices, 30_000, 1_000_000));
-                deeds.push(ExtraFault::FarLink { delay, rate }.deed(at, one, lasting * 2));
+                steps.push(Action::FarLink { node: one.into(), delay, rate }.at(at, lasting * 2));
                 continue;
             }
         };
-        let (nodes, strength) = (Targets { one, other: one, group: 0 }, choices.below(1 << 16));
-        deeds.push(Deed {
-            at,
-            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-        });
+        steps.push(Targets::node(one).with_random(fault, choices.below(1 << 16)).at(at, lasting));
     }
 }
 
 /// Draws more short-lived keys than one entry lets expire, and a lease and a short-lived key after
 /// them.
-fn draw_burst(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_burst(choices: &mut Choices<'_>, setting: &Setting, steps: &mut Vec<Step>) {
     let at = setting.hostile * between(choices, 3, 8) / 10;
-    let burst = ExtraFault::Burst { keys: KEYS_OF_A_TICK + between(choices, 1, 900) };
+    let node = Target::Leader.into();
+    let burst = Action::Burst { node, keys: KEYS_OF_A_TICK + between(choices, 1, 900) };
     // The keys are written over some time. Long round trips let them be due together.
     let ttl = millis(choices, 60, 200);
-    deeds.push(burst.deed(at, Target::Leader, ttl));
-    deeds.push(ExtraFault::FarLink { delay: millis(choices, 30, 100), rate: u32::MAX }.deed(
-        at + ttl / 2,
-        Target::Leader,
-        ttl * 3,
-    ));
+    steps.push(burst.at(at, ttl));
+    let far = Action::FarLink { node, delay: millis(choices, 30, 100), rate: u32::MAX };
+    steps.push(far.at(at + ttl / 2, ttl * 3));
     let node = choices.place(setting.nodes);
     for request in [Request::Lease, Request::SetExpiring] {
         let ask = Ask { client: 1, node, key: BATCHED_KEYS, request, budget: BUDGET };
-        deeds.push(Deed { at: at + ttl / 2, what: What::Ask(ask) });
+        steps.push(Step { at: at + ttl / 2, what: What::Ask(ask) });
     }
 }
 

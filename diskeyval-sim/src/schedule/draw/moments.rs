@@ -14,23 +14,23 @@ use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::{
-    Ask, Deed, Disturbance, ENDS_PROCESS, OUTSIDE, PAGES, Request, Setting, Target, Targets, What,
+    Action, Ask, Change, OUTSIDE, PAGES, Request, Setting, Step, Target, What,
 };
+use crate::schedule::targets::{Targets, reconfigure, slow_link, transfer};
 
 /// Separates this stream from the others that begin with the same number.
 const STREAM: u64 = 0x6d_6f_6d_65_6e_74;
 
 /// Draws at most one scenario, and perhaps one about failovers and one about shared commits, if the
 /// settings allow it.
-pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+pub(super) fn draw(wishes: &Wishes, setting: &Setting, steps: &mut Vec<Step>) {
     if wishes.faults.is_some() || setting.nodes < 3 {
         return;
     }
-    let forces =
-        |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.fault == Fault::Recover);
-    let may_be_replaced = setting.doomed || setting.ruin || deeds.iter().any(forces);
+    let forces = |step: &Step| step.fault() == Some(Fault::Recover);
+    let may_be_replaced = setting.doomed || setting.ruin || steps.iter().any(forces);
     let choices = Choices::from_seed(setting.noise ^ STREAM);
-    let mut script = Script { choices, setting, deeds };
+    let mut script = Script { choices, setting, steps };
     let reshape = setting.reshape.filter(|_| !setting.memory);
     match script.choices.below(24) {
         0..=7 if may_be_replaced => script.keep_leases_of_clients(),
@@ -70,7 +70,7 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
 struct Script<'d> {
     choices: Choices<'static>,
     setting: &'d Setting,
-    deeds: &'d mut Vec<Deed>,
+    steps: &'d mut Vec<Step>,
 }
 
 fn micros(span: Duration) -> u64 {
@@ -78,25 +78,18 @@ fn micros(span: Duration) -> u64 {
 }
 
 impl Script<'_> {
-    fn fault(
-        &mut self,
-        at: Duration,
-        fault: Fault,
-        one: Target,
-        other: Target,
-        lasting: Duration,
-        strength: u64,
-    ) {
+    fn act(&mut self, at: Duration, action: Action, lasting: Duration) {
+        self.steps.push(action.at(at, lasting));
+    }
+
+    /// Adds a fault that has no parameters but its nodes.
+    fn fault(&mut self, at: Duration, fault: Fault, one: Target, other: Target, lasting: Duration) {
         // A bridge disconnects the other node from all but the first.
         let group = match if fault == Fault::Bridge { other } else { one } {
             Target::Node(node) => 1 << node,
             Target::Leader | Target::Candidate | Target::Follower => 0,
         };
-        let nodes = Targets { one, other, group };
-        self.deeds.push(Deed {
-            at,
-            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-        });
+        self.act(at, Targets { one, other, group }.hit_by(fault), lasting);
     }
 
     fn ask(&mut self, at: Duration, client: u64, node: usize, request: Request, budget: Duration) {
@@ -113,7 +106,7 @@ impl Script<'_> {
         request: Request,
         budget: Duration,
     ) {
-        self.deeds.push(Deed { at, what: What::Ask(Ask { client, node, key, request, budget }) });
+        self.steps.push(Step { at, what: What::Ask(Ask { client, node, key, request, budget }) });
     }
 
     /// Draws a time between two others.
@@ -137,20 +130,19 @@ impl Script<'_> {
         // All messages are late, so there is time between its vote and the first entry.
         let stalled = self.span(timeout * 13 / 8, timeout * 15 / 8);
         for (from, to) in all_links(self.setting) {
-            self.fault(Duration::ZERO, Fault::SlowLink, from, to, stalled, micros(timeout) / 8_000);
+            self.act(Duration::ZERO, slow_link(from, to, micros(timeout) / 8_000), stalled);
         }
         let restarted = stalled + self.span(timeout * 3 / 2, timeout * 4);
-        self.fault(stalled, Fault::StalledDisk, one, one, restarted - stalled, 0);
+        self.fault(stalled, Fault::StalledDisk, one, one, restarted - stalled);
         let lonely = self.span(timeout / 2, timeout * 3 / 2);
-        self.fault(restarted - lonely, Fault::Bridge, one, other, timeout * 12, 0);
-        self.fault(restarted, Fault::Isolate, Target::Leader, Target::Leader, timeout * 8, 0);
+        self.fault(restarted - lonely, Fault::Bridge, one, other, timeout * 12);
+        self.fault(restarted, Fault::Isolate, Target::Leader, Target::Leader, timeout * 8);
         self.fault(
             restarted + Duration::from_micros(100),
             Fault::PowerCut,
             one,
             one,
             Duration::from_millis(1),
-            0,
         );
     }
 
@@ -158,9 +150,9 @@ impl Script<'_> {
     fn add_an_older_learner(&mut self) {
         let (learner, second) = (Target::Node(self.setting.founders()), Duration::from_secs(1));
         let added = self.span(second, second * 2);
-        self.fault(Duration::ZERO, Fault::OldProgram, learner, learner, added + second * 3, 0);
-        // This strength adds a learner with its address.
-        self.fault(added, Fault::Reshape, Target::Leader, learner, second * 2, 8);
+        self.fault(Duration::ZERO, Fault::OldProgram, learner, learner, added + second * 3);
+        let (node, member, change) = (Target::Leader.or(8), learner.into(), Change::AddLearner);
+        self.act(added, Action::Reshape { node, change, member, addresses: true }, second * 2);
         for _ in 0..self.choices.between(1, 6) {
             let (at, node) = (
                 added + self.span(Duration::ZERO, second * 2),
@@ -172,19 +164,12 @@ impl Script<'_> {
 
     /// Removes all faults up to this time.
     fn keep_peace(&mut self, until: Duration) {
-        self.deeds.retain(|deed| matches!(deed.what, What::Ask(_)) || deed.at > until);
+        self.steps.retain(|step| matches!(step.what, What::Ask(_)) || step.at > until);
     }
 
     /// Asks a node to make these the voters.
     fn reconfigure(&mut self, at: Duration, asked: Target, group: u64) {
-        let nodes = Targets { one: asked, other: asked, group };
-        let change = Disturbance {
-            fault: Fault::Reshape,
-            nodes,
-            lasting: Duration::from_secs(3),
-            strength: 0,
-        };
-        self.deeds.push(Deed { at, what: What::Disturb(change) });
+        self.act(at, reconfigure(asked, group), Duration::from_secs(3));
     }
 
     /// A voter is removed while another one is down. The disks stall between the two steps of the
@@ -197,21 +182,21 @@ impl Script<'_> {
         let at = timeout * 3 + self.span(Duration::from_millis(500), Duration::from_secs(1));
         let begun = at + self.trip() * 4 + timeout;
         self.keep_peace(begun + timeout * 5);
-        self.fault(at, Fault::Transfer, Target::Leader, to, Duration::from_secs(1), 1);
+        self.act(at, transfer(to), Duration::from_secs(1));
         // All messages are late, so there is time between the steps.
         for (from, to) in all_links(self.setting) {
-            self.fault(begun, Fault::SlowLink, from, to, timeout * 5, micros(late) / 1_000);
+            self.act(begun, slow_link(from, to, micros(late) / 1_000), timeout * 5);
         }
-        self.fault(begun - timeout, Fault::PowerCut, down, down, timeout + late * 4, 0);
+        self.fault(begun - timeout, Fault::PowerCut, down, down, timeout + late * 4);
         // More than a snapshot leaves of the log.
         for _ in 0..3 {
             self.ask(begun - timeout, 1, leader, Request::SetLarge(25_000), Duration::from_secs(2));
         }
         self.reconfigure(begun + late / 8, to, ((1 << founders) - 1) & !(1 << removed));
         for node in (0..founders).filter(|node| ![leader, away].contains(node)).map(Target::Node) {
-            self.fault(begun + late * 11 / 4, Fault::StalledDisk, node, node, timeout * 8, 0);
+            self.fault(begun + late * 11 / 4, Fault::StalledDisk, node, node, timeout * 8);
         }
-        self.fault(begun + late * 15 / 4, Fault::Snapshot, to, to, Duration::ZERO, 0);
+        self.fault(begun + late * 15 / 4, Fault::Snapshot, to, to, Duration::ZERO);
     }
 
     /// A leader begins to make one node the only voter, and crashes. The messages of that node take
@@ -224,7 +209,7 @@ impl Script<'_> {
         self.keep_peace(at + timeout * 10);
         let late = micros(self.span(timeout * 33 / 32, timeout * 9 / 8)) / 1_000;
         for other in (0..self.setting.nodes).filter(|node| *node != only).map(Target::Node) {
-            self.fault(at, Fault::SlowLink, Target::Node(only), other, timeout * 15, late);
+            self.act(at, slow_link(Target::Node(only), other, late), timeout * 15);
         }
         self.reconfigure(at, Target::Leader, 1 << only);
         self.fault(
@@ -233,7 +218,6 @@ impl Script<'_> {
             Target::Leader,
             Target::Leader,
             Duration::from_millis(1),
-            0,
         );
     }
 
@@ -249,15 +233,8 @@ impl Script<'_> {
                 self.span(timeout * 17 / 8, timeout * 5 / 2),
             );
             let next = Target::Node(place);
-            self.fault(at, Fault::Mute, next, next, held, 0);
-            self.fault(
-                at + Duration::from_millis(1),
-                Fault::Transfer,
-                Target::Leader,
-                next,
-                second,
-                1,
-            );
+            self.fault(at, Fault::Mute, next, next, held);
+            self.act(at + Duration::from_millis(1), transfer(next), second);
             self.ask(
                 at + held - timeout / 4,
                 1,
@@ -280,24 +257,17 @@ impl Script<'_> {
             let first = self.choices.place(founders);
             let [leader, next, reader] = [0, 1, 2].map(|nth| (first + nth) % founders);
             let [former, later] = [leader, next].map(Target::Node);
-            self.fault(at, Fault::Transfer, Target::Leader, former, second, 1);
+            self.act(at, transfer(former), second);
             at += trip * 4 + timeout;
             let late = self.span(timeout / 4, timeout / 2).min(Duration::from_millis(190));
             for voter in
                 (0..founders).filter(|node| ![leader, reader].contains(node)).map(Target::Node)
             {
-                self.fault(at, Fault::SlowLink, voter, former, timeout, micros(late) / 1_000);
+                self.act(at, slow_link(voter, former, micros(late) / 1_000), timeout);
             }
-            self.fault(
-                at,
-                Fault::SlowLink,
-                later,
-                Target::Node(reader),
-                timeout,
-                micros(late) / 500,
-            );
+            self.act(at, slow_link(later, Target::Node(reader), micros(late) / 500), timeout);
             self.ask_for(at + Duration::from_micros(10), 1, leader, 0, Request::Get, second);
-            self.fault(at + trip / 2, Fault::Transfer, Target::Leader, later, second, 1);
+            self.act(at + trip / 2, transfer(later), second);
             self.ask_for(at + trip, 2, next, 0, Request::Set, second);
             self.ask_for(at + late.saturating_sub(trip / 2), 3, reader, 0, Request::Get, second);
             at += timeout * 6;
@@ -313,7 +283,8 @@ impl Script<'_> {
                 Target::Node(self.choices.place(self.setting.nodes)),
                 self.choices.below(1 << 16) | 1,
             );
-            self.fault(at, Fault::ZeroedSector, node, node, Duration::from_millis(1), odd);
+            let damage = Targets::node(node).with_random(Fault::ZeroedSector, odd);
+            self.act(at, damage, Duration::from_millis(1));
             at += self.span(Duration::from_secs(1), Duration::from_secs(2));
         }
     }
@@ -329,12 +300,12 @@ impl Script<'_> {
                 trip * 8 + self.span(timeout / 2, timeout * 2),
             );
             for voter in (0..self.setting.nodes).filter(|node| *node != place).map(Target::Node) {
-                self.fault(at, Fault::StalledDisk, voter, voter, stall, 0);
+                self.fault(at, Fault::StalledDisk, voter, voter, stall);
             }
             let candidate = Target::Node(place);
-            self.fault(at, Fault::Transfer, Target::Leader, candidate, Duration::from_secs(1), 1);
+            self.act(at, transfer(candidate), Duration::from_secs(1));
             let wiped = at + self.span(trip / 2, trip * 3);
-            self.fault(wiped, Fault::Wipe, candidate, candidate, Duration::from_millis(1), 0);
+            self.fault(wiped, Fault::Wipe, candidate, candidate, Duration::from_millis(1));
             at += stall + timeout * 6;
         }
     }
@@ -356,26 +327,26 @@ impl Script<'_> {
             let (short, long) =
                 (Duration::from_millis(self.choices.between(5, 80)), Duration::from_secs(2));
             let second = Duration::from_secs(1);
-            self.fault(at, Fault::Transfer, Target::Leader, to, second, 1);
+            self.act(at, transfer(to), second);
             if self.choices.chance(1, 2) {
                 // It is renewed again and again.
                 self.ask(at, client, asked, Request::Lease, long);
             }
             at += trip * 4 + Duration::from_millis(100);
             let late = self.choices.between(150, 399);
-            self.fault(at, Fault::SlowLink, one, to, long, late);
+            self.act(at, slow_link(one, to, late), long);
             for _ in 0..self.choices.between(1, 4) {
                 let soon = at + self.span(Duration::ZERO, short);
                 self.ask(soon, client, asked, Request::Set, short);
             }
             let over = at + short * 2;
-            self.fault(over, Fault::Transfer, Target::Leader, next, second, 1);
+            self.act(over, transfer(next), second);
             for _ in 0..self.choices.between(1, 4) {
                 let soon = over + self.span(Duration::ZERO, trip * 3);
                 self.ask(soon, client, asked, Request::Set, long);
             }
             let back = over + self.span(trip, trip * 4);
-            self.fault(back, Fault::Transfer, Target::Leader, to, second, 1);
+            self.act(back, transfer(to), second);
             at = over + long + self.span(Duration::from_millis(100), second);
         }
     }
@@ -383,9 +354,9 @@ impl Script<'_> {
     /// Writes follow each other so closely that the leader paces its followers, and meanwhile a
     /// fault begins.
     fn write_without_pause(&mut self) {
-        let faults = self.deeds.iter().filter(|deed| !matches!(deed.what, What::Ask(_)));
+        let faults = self.steps.iter().filter(|step| !matches!(step.what, What::Ask(_)));
         let times: Vec<Duration> =
-            faults.map(|deed| deed.at).chain([self.setting.hostile / 2]).collect();
+            faults.map(|step| step.at).chain([self.setting.hostile / 2]).collect();
         for _ in 0..6 {
             let mut at = self.choices.pick(&times).saturating_sub(Duration::from_millis(12));
             let node = self.choices.place(self.setting.nodes);
@@ -415,7 +386,7 @@ impl Script<'_> {
             self.ask(at, client, 0, request, Duration::from_secs(2));
             if self.choices.chance(1, 4) {
                 let node = Target::Node(self.choices.place(self.setting.nodes));
-                self.fault(at, Fault::LostClients, node, node, Duration::ZERO, 0);
+                self.fault(at, Fault::LostClients, node, node, Duration::ZERO);
             }
             at += self.span(Duration::from_millis(5), Duration::from_millis(200));
         }
@@ -438,7 +409,7 @@ impl Script<'_> {
             }
             for node in (0..self.setting.nodes).map(Target::Node) {
                 let soon = at + self.span(Duration::ZERO, self.trip() * 8);
-                self.fault(soon, Fault::LostClients, node, node, Duration::ZERO, 0);
+                self.fault(soon, Fault::LostClients, node, node, Duration::ZERO);
             }
             at += self.span(Duration::from_millis(100), Duration::from_secs(2));
         }
@@ -452,13 +423,10 @@ impl Script<'_> {
             let node = self.choices.place(self.setting.nodes);
             let late = self.choices.between(50, 399);
             for other in (0..self.setting.nodes).filter(|other| *other != node).map(Target::Node) {
-                self.fault(
+                self.act(
                     at,
-                    Fault::SlowLink,
-                    Target::Node(node),
-                    other,
+                    slow_link(Target::Node(node), other, late),
                     Duration::from_millis(500),
-                    late,
                 );
             }
             let clients = self.choices.between(1, 3);
@@ -468,9 +436,8 @@ impl Script<'_> {
                     self.ask(soon, OUTSIDE + client, 0, Request::Set, Duration::from_secs(2));
                 }
                 let over = at + self.span(self.setting.delay.1, Duration::from_millis(60));
-                let node = Target::Node(node);
                 let short = Duration::from_millis(self.choices.between(1, 20));
-                self.fault(over, Fault::PausedClient, node, node, short, ENDS_PROCESS | client);
+                self.act(over, Action::RestartedClient { client }, short);
                 for _ in 0..self.choices.between(1, 6) {
                     let soon = over + self.span(Duration::ZERO, Duration::from_millis(late));
                     self.ask(soon, OUTSIDE + client, 0, Request::Set, Duration::from_secs(2));
@@ -489,7 +456,7 @@ impl Script<'_> {
             let node = Target::Node(self.choices.place(self.setting.nodes));
             let frozen =
                 self.span(self.setting.election_timeout / 4, self.setting.election_timeout * 3 / 4);
-            self.fault(at, Fault::Freeze, node, node, frozen, 0);
+            self.fault(at, Fault::Freeze, node, node, frozen);
             for client in [OUTSIDE, OUTSIDE + 1] {
                 for _ in 0..self.choices.between(1, 4) {
                     let early = self.span(Duration::ZERO, trip * 2);
@@ -498,13 +465,10 @@ impl Script<'_> {
             }
             let thawed = at + frozen;
             let change = thawed + self.span(Duration::ZERO, trip * 2);
-            self.fault(
+            self.act(
                 change.saturating_sub(trip),
-                Fault::Transfer,
-                Target::Leader,
-                node,
+                Action::Transfer { node: Target::Leader.into(), to: node.into(), any: true },
                 Duration::from_secs(1),
-                0,
             );
             for client in [OUTSIDE, OUTSIDE + 1] {
                 for _ in 0..self.choices.between(5, 40) {

@@ -5,12 +5,12 @@ use core::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
 
-use super::{Wishes, draw, replicas};
+use super::{Wishes, complete, draw, replicas};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
-use crate::schedule::plan::extra::ExtraFault;
-use crate::schedule::plan::{Ask, Deed, PROGRAMS, Plan, Request, Target, What};
-use crate::schedule::steps::Discovery;
+
+use crate::schedule::plan::{Action, Ask, Plan, Request, Setting, Step, Target, Victim, What};
+use crate::schedule::variants::Discovery;
 
 /// The longest fault that is not aimed, unless a test says otherwise. It outlasts a lock of ten
 /// seconds.
@@ -19,14 +19,20 @@ pub(crate) const LONGEST_FAULT: Duration = Duration::from_secs(15);
 /// The faults that stop a process or its messages, and do nothing else.
 const SILENCES: &[Fault] = &[Fault::Freeze, Fault::Isolate, Fault::Partition, Fault::PausedClient];
 
-/// Lets the nodes of a plan run the [programs with locks](crate::workload::procedures).
+/// Replaces the standard clients by the programs. The run also gets other noise than the same seed
+/// without them.
+pub(super) fn start_programs(setting: &mut Setting) {
+    (setting.programs, setting.noise) = (true, setting.noise | 1 << 32);
+}
+
+/// Lets the nodes of a plan run the programs with locks.
 pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
-    plan.setting.noise |= PROGRAMS;
+    start_programs(&mut plan.setting);
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
     // A client outside the cluster exists if it asks for something.
-    let clients = Plan::outside_clients(&plan.deeds);
-    plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(_)));
+    let clients = Plan::outside_clients(&plan.steps);
+    plan.steps.retain(|step| !matches!(&step.what, What::Ask(_)));
     let ask = |client| Ask {
         client,
         node: 0,
@@ -35,8 +41,8 @@ pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
         budget: Duration::from_secs(1),
     };
     let asks =
-        clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
-    plan.deeds.splice(..0, asks);
+        clients.into_iter().map(|client| Step { at: Duration::ZERO, what: What::Ask(ask(client)) });
+    plan.steps.splice(..0, asks);
     let choices = &mut Choices::from_seed(plan.setting.noise);
     if choices.chance(1, 2) {
         aim_faults(choices, wishes, &mut plan);
@@ -66,8 +72,8 @@ pub(crate) fn draw_for_program(
     // too.
     let is_calm = is_gentle && again.chance(1, 3);
     if is_gentle {
-        let faults =
-            Some((!is_calm && again.chance(1, 2)).then_some(Fault::Freeze).into_iter().collect());
+        let freeze = (!is_calm && again.chance(1, 2)).then_some(Fault::Freeze);
+        let faults = Some(freeze.into_iter().chain([Fault::StaysAway]).collect());
         plan = draw(again, &Wishes { faults, ..wishes.clone() });
     }
     if is_lean {
@@ -81,27 +87,44 @@ pub(crate) fn draw_for_program(
         matches!(fault, Fault::PutBack | Fault::Recover)
             || (fault == Fault::OldProgram && wishes.faults.is_none())
     };
-    plan.deeds.retain(|deed| !matches!(&deed.what, What::Disturb(what) if is_left_out(what.fault)));
+    plan.steps.retain(|step| !step.fault().is_some_and(is_left_out));
     // A fuzzer's bytes may be used up by now.
     let choices = &mut Choices::from_seed(plan.setting.noise);
-    set_lengths(choices, &mut plan.deeds, longest);
+    set_lengths(choices, &mut plan.steps, longest);
     let calm =
         &Wishes { faults: Some(vec![Fault::LostClients, Fault::ClockStep]), ..wishes.clone() };
     let holdups = if is_calm { calm } else { wishes };
     aim_faults(choices, holdups, &mut plan);
     disturb_program(choices, holdups, &mut plan, if is_gentle { 3 } else { 1 });
     let rare = [
-        (Fault::Isolate, ExtraFault::RefuseCalls {}),
-        (Fault::Isolate, ExtraFault::UnknownWrites {}),
-        (Fault::Isolate, ExtraFault::Conflicts {}),
-        (Fault::Freeze, ExtraFault::ShortPages {}),
-        (Fault::Freeze, ExtraFault::LoseEvents {}),
+        (Fault::Isolate, Action::RefuseCalls {}),
+        (Fault::Isolate, Action::UnknownWrites {}),
+        (Fault::Isolate, Action::Conflicts {}),
+        (Fault::Freeze, Action::ShortPages {}),
+        (Fault::Freeze, Action::LoseEvents {}),
     ];
-    for (_, fault) in rare.into_iter().filter(|(needs, _)| allows(wishes, *needs)) {
+    for (_, fault) in rare.into_iter().filter(|(needs, _)| wishes.allow(*needs)) {
         add_rare_outcome(choices, &mut plan, fault, if is_calm { 3 } else { 1 });
     }
     disturb_clients(&mut plan, wishes);
-    plan
+    if wishes.faults.as_ref().is_some_and(|faults| faults.contains(&Fault::WrongDate)) {
+        add_wrong_date(&mut plan);
+    }
+    complete(plan)
+}
+
+/// Gives one machine a wrong date, from some time in the first half of the faults until their end.
+fn add_wrong_date(plan: &mut Plan) {
+    let choices = &mut Choices::from_seed(plan.setting.noise ^ 3);
+    let (hostile, node) = (plan.setting.hostile, Target::Node(choices.place(plan.setting.nodes)));
+    let at = hostile * *choices.pick(&[0, 0, 1, 2, 4]) / 8;
+    plan.steps.push(wrong_date(choices, node.into()).at(at, hostile - at));
+    plan.steps.small_sort_by_key(|step| step.at);
+}
+
+fn wrong_date(choices: &mut Choices<'_>, node: Victim) -> Action {
+    let seconds = *choices.pick(&[1, 30, 3_600, 200_000]);
+    Action::WrongDate { node, seconds, ahead: choices.chance(1, 2) }
 }
 
 /// Adds the faults of remote clients. They have their own randomness, so that seeds keep all their
@@ -109,23 +132,23 @@ pub(crate) fn draw_for_program(
 fn disturb_clients(plan: &mut Plan, wishes: &Wishes) {
     let choices = &mut Choices::from_seed(plan.setting.noise ^ 2);
     let millis = u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1);
-    let mut add = |choices: &mut Choices<'_>, needs, fault: ExtraFault, lasting| {
+    let mut add = |choices: &mut Choices<'_>, needs, fault: Action, lasting| {
         let at = Duration::from_millis(choices.below(millis));
-        plan.deeds.extend(allows(wishes, needs).then(|| fault.deed(at, Target::Leader, lasting)));
+        plan.steps.extend(wishes.allow(needs).then(|| fault.at(at, lasting)));
     };
     if choices.chance(3, 5) {
         let apart = Duration::from_millis(*choices.pick(&[0, 300, 1_500]));
-        add(choices, Fault::Stop, ExtraFault::DeployClients {}, apart);
+        add(choices, Fault::Stop, Action::DeployClients {}, apart);
     }
     for _ in 0..choices.below(3) {
         let client = u32::try_from(choices.below(48)).expect("small");
-        add(choices, Fault::Stop, ExtraFault::TerminateClient { client }, Duration::ZERO);
+        add(choices, Fault::Stop, Action::TerminateClient { client }, Duration::ZERO);
     }
     if choices.chance(1, 2) {
         let writes = *choices.pick(&[0, 0, 1, 2, 5]);
-        add(choices, Fault::Isolate, ExtraFault::LateWrite { writes }, Duration::from_secs(2));
+        add(choices, Fault::Isolate, Action::LateWrite { writes }, Duration::from_secs(2));
     }
-    plan.deeds.small_sort_by_key(|deed| deed.at);
+    plan.steps.small_sort_by_key(|step| step.at);
 }
 
 /// Lets some runs have a time in which the quota is full.
@@ -133,52 +156,44 @@ pub(crate) fn add_full_quota(plan: &mut Plan) {
     add_rare_outcome(
         &mut Choices::from_seed(plan.setting.noise ^ 1),
         plan,
-        ExtraFault::FullQuota {},
+        Action::FullQuota {},
         2,
     );
 }
 
 /// In so many fifths of the runs, lets calls have a rare outcome during two thirds of the fault
 /// phase.
-fn add_rare_outcome(choices: &mut Choices<'_>, plan: &mut Plan, fault: ExtraFault, fifths: u64) {
+fn add_rare_outcome(choices: &mut Choices<'_>, plan: &mut Plan, fault: Action, fifths: u64) {
     if choices.chance(fifths, 5) {
         let third = u64::try_from(plan.setting.hostile.as_millis() / 3).unwrap_or(0);
         // What a program does at its start needs these outcomes, too.
         let [at, lasting] = [*choices.pick(&[0, third]), 2 * third].map(Duration::from_millis);
-        plan.deeds.push(fault.deed(at, Target::Leader, lasting));
-        plan.deeds.small_sort_by_key(|deed| deed.at);
+        plan.steps.push(fault.at(at, lasting));
+        plan.steps.small_sort_by_key(|step| step.at);
     }
-}
-
-/// Each fault for programs needs a plain one, if the kinds are given.
-fn allows(wishes: &Wishes, plain: Fault) -> bool {
-    wishes.faults.as_ref().is_none_or(|faults| faults.contains(&plain))
 }
 
 /// Adds the faults that only a program notices, each kind in so many fifths of the runs.
 fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, fifths: u64) {
-    type Draw = fn(&mut Choices<'_>) -> ExtraFault;
+    type Draw = fn(&mut Choices<'_>, Victim) -> Action;
     fn kind(choices: &mut Choices<'_>) -> u32 {
         u32::try_from(choices.below(60)).expect("small")
     }
     let kinds: [(Fault, u64, Draw); 7] = [
-        (Fault::Freeze, 1, |it| ExtraFault::PauseWriter {
+        (Fault::Freeze, 1, |it, _| Action::PauseWriter {
             kind: kind(it),
             calls: *it.pick(&[0, 0, 1, 2, 3]),
         }),
-        (Fault::Crash, 4, |it| ExtraFault::CrashWriter { kind: kind(it), seen: it.chance(1, 2) }),
-        (Fault::Freeze, 2, |it| ExtraFault::SlowTasks {
+        (Fault::Crash, 4, |it, _| Action::CrashWriter { kind: kind(it), seen: it.chance(1, 2) }),
+        (Fault::Freeze, 2, |it, _| Action::SlowTasks {
             delay: Duration::from_millis(*it.pick(&[2, 30, 300, 3_000])),
         }),
-        (Fault::LostClients, 3, |_| ExtraFault::DropRequests {}),
-        (Fault::Stop, 2, |_| ExtraFault::Terminate {}),
-        (Fault::ClockStep, 2, |it| ExtraFault::WrongTime {
-            seconds: *it.pick(&[1, 30, 3_600, 200_000]),
-            ahead: it.chance(1, 2),
-        }),
-        (Fault::Freeze, 1, |it| match it.chance(1, 2) {
-            true => ExtraFault::Hang {},
-            false => ExtraFault::HangHolder { steps: *it.pick(&[0, 0, 1, 2, 3]) },
+        (Fault::LostClients, 3, |_, _| Action::DropRequests {}),
+        (Fault::Stop, 2, |_, node| Action::Terminate { node }),
+        (Fault::ClockStep, 2, wrong_date),
+        (Fault::Freeze, 1, |it, node| match it.chance(1, 2) {
+            true => Action::Hang { node },
+            false => Action::HangHolder { steps: *it.pick(&[0, 0, 1, 2, 3]) },
         }),
     ];
     let (nodes, millis) = (
@@ -186,7 +201,7 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
         u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX).max(1),
     );
     for (needs, most, draw) in kinds {
-        let count = if allows(wishes, needs) && choices.chance(fifths, 5) {
+        let count = if wishes.allow(needs) && choices.chance(fifths, 5) {
             choices.between(1, most)
         } else {
             0
@@ -196,45 +211,42 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
                 (Duration::from_millis(choices.below(millis)), Target::Node(choices.place(nodes)));
             let lasting =
                 plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(3_000));
-            let fault = draw(choices);
+            let fault = draw(choices, target.into());
             // A later crash would end a long pause.
-            let is_late = matches!(fault, ExtraFault::PauseWriter { .. }) && choices.chance(2, 3);
+            let is_late = matches!(fault, Action::PauseWriter { .. }) && choices.chance(2, 3);
             let at = if is_late {
                 plan.setting.hostile - plan.setting.hostile / 20 - at / 10
             } else {
                 at
             };
-            plan.deeds.push(fault.deed(at, target, lasting));
+            plan.steps.push(fault.at(at, lasting));
         }
     }
     // With discovery, the platform rolls out.
     let has_discovery = Discovery::of(plan).is_some();
-    for node in (0..nodes).filter(|_| allows(wishes, Fault::Stop) && !has_discovery) {
+    for node in (0..nodes).filter(|_| wishes.allow(Fault::Stop) && !has_discovery) {
         let at = Duration::from_millis(choices.below(millis));
-        plan.deeds.push(ExtraFault::Deploy {}.deed(
-            at,
-            Target::Node(node),
-            Duration::from_millis(200),
-        ));
+        plan.steps.push(
+            Action::Deploy { node: Target::Node(node).into() }.at(at, Duration::from_millis(200)),
+        );
     }
-    plan.deeds.small_sort_by_key(|deed| deed.at);
+    plan.steps.small_sort_by_key(|step| step.at);
 }
 
 /// Makes one pause or cut long, in half of all runs, and no fault too long.
-fn set_lengths(choices: &mut Choices<'_>, deeds: &mut [Deed], longest: Duration) {
+fn set_lengths(choices: &mut Choices<'_>, steps: &mut [Step], longest: Duration) {
     let mut silences = Vec::new();
-    for deed in deeds {
-        if let Some(lasting) = deed.what.lasting_mut() {
+    for step in steps {
+        let is_silence = step.fault().is_some_and(|fault| SILENCES.contains(&fault));
+        if let Some(lasting) = step.lasting_mut() {
             *lasting = longest.min(*lasting);
-        }
-        if let What::Disturb(disturbance) = &mut deed.what {
-            silences.extend(SILENCES.contains(&disturbance.fault).then_some(disturbance));
+            silences.extend(is_silence.then_some(lasting));
         }
     }
     if !silences.is_empty() && choices.chance(1, 2) {
         let (place, millis) =
             (choices.place(silences.len()), u64::try_from(longest.as_millis()).unwrap_or(u64::MAX));
-        silences[place].lasting = Duration::from_millis(choices.between(millis / 2, millis));
+        *silences[place] = Duration::from_millis(choices.between(millis / 2, millis));
     }
 }
 
@@ -244,16 +256,16 @@ fn aim_faults(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan) {
         let steps = *choices.pick(&[0, 0, 0, 1, 1, 2, 3, 5]);
         let within = Duration::from_secs(*choices.pick(&[1, 10]));
         let (fault, needs) = match choices.below(5) {
-            0 | 1 => (ExtraFault::PauseHolder { steps, within }, Fault::Freeze),
-            2 => (ExtraFault::CutHolder { steps, within }, Fault::Isolate),
-            _ => (ExtraFault::LoseAnswer { writes: steps }, Fault::Isolate),
+            0 | 1 => (Action::PauseHolder { steps, within }, Fault::Freeze),
+            2 => (Action::CutHolder { steps, within }, Fault::Isolate),
+            _ => (Action::LoseAnswer { writes: steps }, Fault::Isolate),
         };
         let millis = u64::try_from(plan.setting.hostile.as_millis()).unwrap_or(u64::MAX);
         let at = Duration::from_millis(choices.below(millis.max(1)));
         // The others need time for an election, and for their own work.
         let beyond =
             plan.setting.election_timeout * 4 + Duration::from_millis(choices.below(2_000));
-        plan.deeds.extend(allows(wishes, needs).then(|| fault.deed(at, Target::Leader, beyond)));
+        plan.steps.extend(wishes.allow(needs).then(|| fault.at(at, beyond)));
     }
-    plan.deeds.small_sort_by_key(|deed| deed.at);
+    plan.steps.small_sort_by_key(|step| step.at);
 }

@@ -7,8 +7,8 @@ use diskeyval_proto::internal::SmallSort;
 use super::{Wishes, budget, programs, replicas, scenarios};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::{ExtraSetting, Scenario};
-use crate::schedule::plan::{Ask, Deed, OUTSIDE, PROGRAMS, Plan, Request, What};
-use crate::schedule::steps::Discovery;
+use crate::schedule::plan::{Ask, OUTSIDE, Plan, Request, Step, What};
+use crate::schedule::variants::Discovery;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let has_observers = *wishes == Wishes::default() && choices.chance(1, 8);
@@ -16,7 +16,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         if has_observers { with_observers(choices) } else { with_fixed_peers(choices, wishes) };
     // The first count or append of a cluster raises its level. That has to meet faults, too.
     let after = if choices.chance(1, 2) { 0 } else { choices.below(4_000) };
-    plan.deeds.insert(0, ExtraSetting::Ranges { after: Duration::from_millis(after) }.deed());
+    plan.steps.insert(0, ExtraSetting::Ranges { after: Duration::from_millis(after) }.step());
     plan
 }
 
@@ -30,11 +30,11 @@ fn with_fixed_peers(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         request: Request::Get,
         budget: Duration::from_secs(1),
     };
-    plan.deeds.insert(0, Deed { at: Duration::ZERO, what: What::Ask(ask) });
+    plan.steps.insert(0, Step { at: Duration::ZERO, what: What::Ask(ask) });
     if wishes.faults.is_none() && choices.chance(1, 4) {
-        scenarios::draw_old_programs(choices, &plan.setting, &mut plan.deeds);
-        plan.deeds.retain(|deed| deed.at < plan.setting.hostile);
-        plan.deeds.small_sort_by_key(|deed| deed.at);
+        scenarios::draw_old_programs(choices, &plan.setting, &mut plan.steps);
+        plan.steps.retain(|step| step.at < plan.setting.hostile);
+        plan.steps.small_sort_by_key(|step| step.at);
     }
     let mut plan = programs::with_programs(plan, wishes);
     if wishes.hostile.is_none() {
@@ -47,8 +47,8 @@ fn with_observers(choices: &mut Choices<'_>) -> Plan {
     loop {
         let mut plan = replicas::draw(choices, &Wishes::default());
         if Discovery::of(&plan).is_some_and(|discovery| discovery.scenario == Scenario::Observers) {
-            plan.setting.noise |= PROGRAMS;
-            plan.deeds.retain(|deed| !matches!(deed.what, What::Ask(_)));
+            programs::start_programs(&mut plan.setting);
+            plan.steps.retain(|step| !matches!(step.what, What::Ask(_)));
             return plan;
         }
     }

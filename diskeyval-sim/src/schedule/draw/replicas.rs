@@ -15,10 +15,11 @@ use super::{
 use crate::schedule::choice::Choices;
 use crate::schedule::disasters::{is_disaster, soften};
 use crate::schedule::faults::Fault;
-use crate::schedule::plan::extra::{Extra, ExtraFault, ExtraSetting, Scenario};
-use crate::schedule::plan::{Deed, Plan, Setting, What};
+use crate::schedule::plan::Action;
+use crate::schedule::plan::extra::{ExtraSetting, Scenario};
+use crate::schedule::plan::{Plan, Setting, Step, What};
 use crate::schedule::pressure::{LONG_GRACE, Rush};
-use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
+use crate::schedule::variants::{MAX_MEMBERS, VOTERS};
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let (scenario, _) = *choices.pick(&Scenario::ALL[..Scenario::Mishaps as usize]);
@@ -38,7 +39,7 @@ pub(super) fn mostly_without_disaster(choices: &mut Choices<'_>, plan: Plan) -> 
     // Some events are a disaster without any fault, and other noise draws other events.
     let mut variants = (0..100).map(|step| {
         let setting = Setting { noise: plan.setting.noise + step, ..plan.setting.clone() };
-        soften(Plan { setting, deeds: plan.deeds.clone() })
+        soften(Plan { setting, steps: plan.steps.clone() })
     });
     variants.find(|soft| !is_disaster(soft)).unwrap_or(plan)
 }
@@ -100,30 +101,30 @@ pub(super) fn draw_scenario(
         && (is_short && replicas <= 4 && choices.chance(1, 8)
             || has_observers && choices.chance(1, 8));
     // The platform writes all the time, so a third of the runs need no further requests.
-    let mut deeds = Vec::new();
+    let mut steps = Vec::new();
     if !choices.chance(1, 3) {
         // Replicas of the release before are not simulated.
         let wishes = &Wishes { faults: Some(Vec::new()), ..wishes.clone() };
-        draw_asks(choices, &setting, &mut deeds);
-        draw_watches(choices, &setting, &mut deeds);
-        draw_batches(choices, wishes, &setting, &mut deeds);
-        draw_expiry(choices, &setting, &mut deeds);
+        draw_asks(choices, &setting, &mut steps);
+        draw_watches(choices, &setting, &mut steps);
+        draw_batches(choices, wishes, &setting, &mut steps);
+        draw_expiry(choices, &setting, &mut steps);
     }
     // A run without faults has the strictest limits.
     let calm = Wishes { faults: Some(Vec::new()), ..wishes.clone() };
     let wishes = if wishes.faults.is_none() && choices.chance(2, 5) { &calm } else { wishes };
     if !may_found_twice {
-        draw_outside_clients(choices, wishes, &setting, &mut deeds);
+        draw_outside_clients(choices, wishes, &setting, &mut steps);
     }
-    draw_faults(choices, wishes, &setting, &mut deeds);
-    deeds.retain(|deed| deed.at < setting.hostile);
+    draw_faults(choices, wishes, &setting, &mut steps);
+    steps.retain(|step| step.at < setting.hostile);
     let replicas = u32::try_from(replicas).expect("few");
     if zones > 0 || temporary {
-        deeds.insert(0, ExtraSetting::Platform { zones, temporary }.deed());
+        steps.insert(0, ExtraSetting::Platform { zones, temporary }.step());
     }
-    deeds.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.deed());
-    deeds.small_sort_by_key(|deed| deed.at);
-    (Plan { setting, deeds }, has_programs.then(|| wishes.clone()))
+    steps.insert(0, ExtraSetting::Discovery { scenario, replicas, haste, after }.step());
+    steps.small_sort_by_key(|step| step.at);
+    (Plan { setting, steps }, has_programs.then(|| wishes.clone()))
 }
 
 /// Draws a run under pressure. Shortages and events are drawn without regard to each other, so that
@@ -156,20 +157,20 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
         },
     ];
     let temporary = !setting.memory && choices.chance(1, 2);
-    let mut deeds = vec![
+    let mut steps = vec![
         ExtraSetting::Discovery {
             scenario: Scenario::Pressure,
             replicas: 3,
             haste: 1,
             after: *choices.pick(&[0, 1, 2, 3]),
         }
-        .deed(),
-        ExtraSetting::Platform { zones: 0, temporary }.deed(),
+        .step(),
+        ExtraSetting::Platform { zones: 0, temporary }.step(),
     ];
     for draw in shortages {
         let one = *choices.pick(&[1, 2, 3, 4]);
         if let Some(replica) = *choices.pick(&[None, None, None, Some(0), Some(0), Some(one)]) {
-            deeds.push(draw(choices, replica).deed());
+            steps.push(draw(choices, replica).step());
         }
     }
     let (drain, has_fault) =
@@ -182,45 +183,45 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
         burst: choices.chance(1, 3),
     };
     let grace = if may_be_killed && choices.chance(1, 2) { 20 } else { LONG_GRACE };
-    deeds.extend([rush.deed(), ExtraSetting::Drain { voters: drain, grace }.deed()]);
+    steps.extend([rush.step(), ExtraSetting::Drain { voters: drain, grace }.step()]);
     if choices.chance(1, 3) {
-        draw_asks(choices, &setting, &mut deeds);
-        draw_watches(choices, &setting, &mut deeds);
+        draw_asks(choices, &setting, &mut steps);
+        draw_watches(choices, &setting, &mut steps);
     }
     if has_fault {
-        let before = deeds.len();
-        draw_faults(choices, wishes, &setting, &mut deeds);
-        deeds.truncate(before + 1);
+        let before = steps.len();
+        draw_faults(choices, wishes, &setting, &mut steps);
+        steps.truncate(before + 1);
     }
-    deeds.retain(|deed| deed.at < setting.hostile);
+    steps.retain(|step| step.at < setting.hostile);
     if choices.chance(1, 3) {
-        make_harsher(choices, &mut deeds);
+        make_harsher(choices, &mut steps);
     }
-    deeds.small_sort_by_key(|deed| deed.at);
-    soften(Plan { setting, deeds })
+    steps.small_sort_by_key(|step| step.at);
+    soften(Plan { setting, steps })
 }
 
 /// Gives uplinks queues of up to 1.5 s and hosts stalls of up to 900 ms, and may add a crowd of
 /// clients.
-fn make_harsher(choices: &mut Choices<'_>, deeds: &mut Vec<Deed>) {
-    let Rush { joiners, drain, burst, .. } = Rush::of(ExtraSetting::all_of(deeds));
+fn make_harsher(choices: &mut Choices<'_>, steps: &mut Vec<Step>) {
+    let Rush { joiners, drain, burst, .. } = Rush::of(ExtraSetting::all_of(steps));
     let busy_connections = ((joiners + drain).min(7) + 2 * usize::from(burst)).max(1) as u64;
-    for deed in deeds.iter_mut() {
-        match deed.what {
-            What::Extra(Extra::Setting(ExtraSetting::Uplink { replica, rate, .. })) => {
+    for step in steps.iter_mut() {
+        match step.what {
+            What::Setting(ExtraSetting::Uplink { replica, rate, .. }) => {
                 let bytes = u64::from(rate) * choices.between(500, 1_500) / 1_000;
                 let queue = u32::try_from(bytes / busy_connections).expect("small");
-                *deed = ExtraSetting::Uplink { replica, rate, queue }.deed();
+                *step = ExtraSetting::Uplink { replica, rate, queue }.step();
             }
-            What::Extra(Extra::Setting(ExtraSetting::BusyHost { replica, .. })) => {
+            What::Setting(ExtraSetting::BusyHost { replica, .. }) => {
                 let stall = Duration::from_millis(choices.between(400, 900));
-                *deed = ExtraSetting::BusyHost { replica, stall }.deed();
+                *step = ExtraSetting::BusyHost { replica, stall }.step();
             }
             _ => {}
         }
     }
     if choices.chance(1, 4) {
-        deeds.push(ExtraSetting::Crowd { clients: *choices.pick(&[5, 5, 70, 200]) }.deed());
+        steps.push(ExtraSetting::Crowd { clients: *choices.pick(&[5, 5, 70, 200]) }.step());
     }
 }
 
@@ -229,14 +230,14 @@ pub(super) fn draw_rollout(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let replicas = wishes.nodes.unwrap_or_else(|| *choices.pick(&[3, 3, 4, 5]));
     let setting = Setting { memory: false, ..draw_setting(choices, wishes, replicas) };
     let (scenario, replicas) = (Scenario::Rollout, u32::try_from(replicas).expect("few"));
-    let mut deeds = vec![
-        ExtraSetting::Discovery { scenario, replicas, haste: 3, after: 0 }.deed(),
-        ExtraSetting::Platform { zones: 0, temporary: true }.deed(),
+    let mut steps = vec![
+        ExtraSetting::Discovery { scenario, replicas, haste: 3, after: 0 }.step(),
+        ExtraSetting::Platform { zones: 0, temporary: true }.step(),
     ];
-    draw_asks(choices, &setting, &mut deeds);
-    draw_faults(choices, wishes, &setting, &mut deeds);
-    deeds.retain(|deed| deed.at < setting.hostile);
-    Plan { setting, deeds }
+    draw_asks(choices, &setting, &mut steps);
+    draw_faults(choices, wishes, &setting, &mut steps);
+    steps.retain(|step| step.at < setting.hostile);
+    Plan { setting, steps }
 }
 
 pub(super) fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
@@ -265,10 +266,11 @@ pub(super) fn draw_faults(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     let mut armed = wishes.faults.clone().unwrap_or_else(|| draw_fault_kinds(choices, setting));
-    armed.retain(|fault| !Fault::NEED_FIXED_PEERS.contains(fault));
+    armed
+        .retain(|it| !Fault::NEED_FIXED_PEERS.contains(it) && !super::DRAWN_ELSEWHERE.contains(it));
     if armed.is_empty() {
         return;
     }
@@ -279,14 +281,11 @@ pub(super) fn draw_faults(
         choices.below(4 * u64::try_from(setting.delay.1.as_micros()).expect("short")),
     );
     while at < setting.hostile {
-        let disturbance = draw_fault(choices, &armed, setting, longest);
-        deeds.push(match reschedules && choices.chance(1, 4) {
-            true => ExtraFault::Reschedule {}.deed(
-                at,
-                draw_target(choices, setting),
-                disturbance.lasting,
-            ),
-            false => Deed { at, what: What::Disturb(disturbance) },
+        let drawn = draw_fault(choices, &armed, setting, longest);
+        steps.push(match reschedules && choices.chance(1, 4) {
+            true => Action::Reschedule { node: draw_target(choices, setting).into() }
+                .at(at, drawn.lasting),
+            false => drawn.at(at),
         });
         if !choices.chance(1, 4) {
             at += Duration::from_micros(choices.between(10_000, 2_000 * pause));

@@ -8,7 +8,7 @@ use super::replicas::draw_setting;
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::{ExtraSetting, Return, Scenario};
 use crate::schedule::plan::{Plan, Setting};
-use crate::schedule::steps::VOTERS;
+use crate::schedule::variants::VOTERS;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     use Return::{LateVoter, Locks, Loss, Observers, OldCopy, Restore, SoleVoter};
@@ -32,5 +32,5 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     } else {
         setting = Setting { nodes: VOTERS, core: (0..VOTERS).collect(), ..setting };
     }
-    Plan { setting, deeds: settings.into_iter().map(ExtraSetting::deed).collect() }
+    Plan { setting, steps: settings.into_iter().map(ExtraSetting::step).collect() }
 }

@@ -6,38 +6,39 @@ use core::time::Duration;
 use super::{CLOCKS, Wishes, draw_target};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
-use crate::schedule::plan::{Ask, Deed, Disturbance, Request, Setting, Target, Targets, What};
+use crate::schedule::plan::{Action, Ask, Request, Setting, Step, Target, What};
+use crate::schedule::targets::{Targets, reconfigure, slow_disk, slow_link, transfer};
 
 /// Draws scenarios that the settings allow. Returns whether there are to be no other faults.
 pub(super) fn draw(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) -> bool {
     if setting.nodes > 3 && setting.reshape.is_some() && choices.chance(1, 3) {
-        draw_half_changes(choices, wishes, setting, deeds);
+        draw_half_changes(choices, wishes, setting, steps);
         return choices.chance(2, 3);
     }
     // Some clusters bootstrap undisturbed.
-    draw_bootstrap_faults(choices, wishes, setting, deeds);
+    draw_bootstrap_faults(choices, wishes, setting, steps);
     if setting.reshape.is_some() {
-        draw_reshapes(choices, wishes, setting, deeds);
+        draw_reshapes(choices, wishes, setting, steps);
     }
     if setting.nodes > 2 && setting.lease && choices.chance(1, 3) {
-        draw_late_answers(choices, wishes, setting, deeds);
+        draw_late_answers(choices, wishes, setting, steps);
     }
     if setting.nodes > 2 && setting.lease && choices.chance(1, 2) {
-        draw_early_votes(choices, wishes, setting, deeds);
+        draw_early_votes(choices, wishes, setting, steps);
     }
     if setting.nodes > 2 && !wishes.whole && choices.chance(1, 6) {
-        draw_recovery(choices, wishes, setting, deeds);
+        draw_recovery(choices, wishes, setting, steps);
     }
     if setting.nodes > 2 && choices.chance(1, 6) {
-        draw_isolated_leaders(choices, wishes, setting, deeds);
+        draw_isolated_leaders(choices, wishes, setting, steps);
     }
     if setting.nodes > 2 && setting.compact_every <= 128 << 10 && choices.chance(1, 6) {
-        draw_lagging_nodes(choices, wishes, setting, deeds);
+        draw_lagging_nodes(choices, wishes, setting, steps);
     }
     false
 }
@@ -48,14 +49,13 @@ fn draw_bootstrap_faults(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     let hostile = setting.hostile;
     let mut act = |at: Duration, fault: Fault, one: Target, other: Target, lasting: Duration| {
         let nodes = Targets { one, other, group: 1 };
-        if at < hostile && wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault)) {
-            let disturbance = Disturbance { fault, nodes, lasting, strength: 0 };
-            deeds.push(Deed { at, what: What::Disturb(disturbance) });
+        if at < hostile {
+            wishes.add(steps, at, nodes.hit_by(fault), lasting);
         }
     };
     for (node, at) in &setting.late {
@@ -92,20 +92,19 @@ fn draw_isolated_leaders(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let large = choices.chance(1, 2);
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(2, 5) {
         let lasting = Duration::from_millis(choices.between(600, 2_500));
         let clock = *choices.pick(&[Fault::ClockStop, Fault::ClockRate, Fault::SlowDisk]);
-        let strength = if clock == Fault::ClockRate { 0 } else { choices.below(400) };
-        for (fault, strength) in [(clock, strength), (Fault::Isolate, 0)] {
-            if allowed(fault) && !(setting.lease && CLOCKS.contains(&fault)) {
-                let nodes = Targets { one: Target::Leader, other: Target::Leader, group: 0 };
-                let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
-                deeds.push(Deed { at: at + Duration::from_micros(choices.below(5_000)), what });
+        // A wrong rate is the slowest.
+        let number = if clock == Fault::ClockRate { 0 } else { choices.below(400) };
+        for (fault, number) in [(clock, number), (Fault::Isolate, 0)] {
+            if wishes.allow(fault) && !(setting.lease && CLOCKS.contains(&fault)) {
+                let action = Targets::node(Target::Leader).with_random(fault, number);
+                steps.push(action.at(at + Duration::from_micros(choices.below(5_000)), lasting));
             }
         }
         let mut then = at;
@@ -120,7 +119,7 @@ fn draw_isolated_leaders(
                 let budget = Duration::from_millis(*choices.pick(&[2_000, 500]));
                 let ask =
                     Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
-                deeds.push(Deed { at: then, what: What::Ask(ask) });
+                steps.push(Step { at: then, what: What::Ask(ask) });
             }
             then += Duration::from_millis(choices.between(20, 200));
         }
@@ -135,9 +134,8 @@ fn draw_late_answers(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_millis()).unwrap_or(u64::MAX);
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(2, 5) {
@@ -145,23 +143,12 @@ fn draw_late_answers(
         let late = choices.between(timeout / 3, timeout * 9 / 10).min(399);
         let lasting = setting.election_timeout * 8;
         let (other, leader) = (Target::Node(choices.place(setting.nodes)), Target::Leader);
-        let mut act = |at: Duration, fault: Fault, nodes: (Target, Target), strength: u64| {
-            if allowed(fault) {
-                let nodes = Targets { one: nodes.0, other: nodes.1, group: 0 };
-                deeds.push(Deed {
-                    at,
-                    what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-                });
-            }
-        };
         for node in 0..setting.nodes {
-            act(at, Fault::SlowLink, (Target::Node(node), leader), late);
+            wishes.add(steps, at, slow_link(Target::Node(node), leader, late), lasting);
         }
         at += setting.election_timeout * 2 + Duration::from_micros(choices.below(1_000 * timeout));
-        match choices.chance(1, 2) {
-            true => act(at, Fault::Mute, (leader, leader), 0),
-            false => act(at, Fault::Transfer, (leader, other), 1),
-        }
+        let mute = Action::Mute { node: leader.into() };
+        wishes.add(steps, at, if choices.chance(1, 2) { mute } else { transfer(other) }, lasting);
         let over = at + setting.election_timeout * 4;
         while at < over {
             for node in 0..setting.nodes {
@@ -169,7 +156,7 @@ fn draw_late_answers(
                 let budget = Duration::from_millis(500);
                 let ask =
                     Ask { client: node as u64 + 1, node, key: choices.below(2), request, budget };
-                deeds.push(Deed { at, what: What::Ask(ask) });
+                steps.push(Step { at, what: What::Ask(ask) });
             }
             at += Duration::from_millis(choices.between(5, 40));
         }
@@ -185,35 +172,25 @@ fn draw_early_votes(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
     let trip = u64::try_from(setting.delay.1.as_micros()).unwrap_or(u64::MAX);
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(3, 8) {
         let one = choices.place(setting.nodes);
-        let mut act =
-            |at: Duration, fault: Fault, node: Target, lasting: Duration, strength: u64| {
-                if allowed(fault) {
-                    let nodes = Targets { one: node, other: Target::Node(one), group: !(1 << one) };
-                    deeds.push(Deed {
-                        at,
-                        what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-                    });
-                }
-            };
+        let nodes = Targets { group: !(1 << one), ..Targets::node(Target::Node(one)) };
         if choices.chance(1, 2) {
             let lonely = Duration::from_micros(choices.between(timeout / 3, timeout * 3 / 2));
-            act(at, Fault::Isolate, Target::Node(one), lonely, 0);
+            wishes.add(steps, at, nodes.hit_by(Fault::Isolate), lonely);
             at += lonely;
             let short = Duration::from_micros(choices.between(1_000, 1_000 + timeout / 8));
-            act(at, Fault::PowerCut, Target::Leader, short, 0);
+            wishes.add(steps, at, nodes.hit_by(Fault::PowerCut), short);
         } else {
             let late = Duration::from_micros(choices.between(timeout, timeout * 5 / 2));
-            act(at, Fault::Mute, Target::Node(one), late, 0);
+            wishes.add(steps, at, nodes.hit_by(Fault::Mute), late);
             let soon = at + Duration::from_micros(choices.below(trip + 1));
-            act(soon, Fault::Transfer, Target::Leader, Duration::from_secs(1), 1);
+            wishes.add(steps, soon, transfer(nodes.one), Duration::from_secs(1));
             at += late;
         }
         at += setting.election_timeout * 4 + Duration::from_millis(choices.below(1_000));
@@ -226,34 +203,26 @@ fn draw_recovery(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from((setting.delay.1 + setting.disk.1).as_micros()).unwrap_or(u64::MAX);
     let hostile = u64::try_from(setting.hostile.as_millis()).unwrap_or(u64::MAX);
     let mut at = Duration::from_millis(choices.between(1_500, hostile.max(2_000)));
     let one = draw_target(choices, setting);
     let one = if choices.chance(1, 3) { one } else { Target::Node(choices.place(setting.nodes)) };
-    let mut act = |at: Duration, fault: Fault, lasting: Duration, strength: u64| {
-        if allowed(fault) {
-            let nodes = Targets { one, other: one, group: 1 };
-            deeds.push(Deed {
-                at,
-                what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-            });
-        }
-    };
-    act(at, Fault::Isolate, setting.election_timeout * 6, 0);
-    let strength = choices.below(2);
+    let node = Targets::node(one);
+    wishes.add(steps, at, node.hit_by(Fault::Isolate), setting.election_timeout * 6);
+    let recover = node.with_random(Fault::Recover, choices.below(2));
     // If it is too early, the request is refused. So it is repeated.
     for _ in 0..3 {
         at += setting.election_timeout + Duration::from_millis(choices.between(0, 400));
-        act(at, Fault::Recover, Duration::from_millis(choices.between(50, 1_000)), strength);
+        wishes.add(steps, at, recover, Duration::from_millis(choices.between(50, 1_000)));
         if choices.chance(1, 3) {
             let soon = at + Duration::from_micros(choices.below(12 * trip + 1));
             let fault =
                 *choices.pick(&[Fault::Crash, Fault::Stop, Fault::FailedWrite, Fault::StalledDisk]);
-            act(soon, fault, Duration::from_millis(choices.between(50, 1_000)), 0);
+            let lasting = Duration::from_millis(choices.between(50, 1_000));
+            wishes.add(steps, soon, node.hit_by(fault), lasting);
         }
     }
 }
@@ -265,21 +234,10 @@ fn draw_lagging_nodes(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from(setting.delay.1.as_micros()).unwrap_or(u64::MAX);
-    let act = |deeds: &mut Vec<Deed>,
-               at: Duration,
-               fault: Fault,
-               nodes: Targets,
-               lasting: Duration,
-               strength| {
-        if allowed(fault) {
-            let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
-            deeds.push(Deed { at, what });
-        }
-    };
+
     let mut at = Duration::from_millis(choices.between(1_500, 4_000));
     for _ in 0..choices.between(2, 5) {
         let lasting = Duration::from_millis(choices.between(600, 2_500));
@@ -288,19 +246,19 @@ fn draw_lagging_nodes(
         } else {
             Target::Node(choices.place(setting.nodes))
         };
-        let nodes = Targets { one: away, other: Target::Leader, group: 0 };
-        act(deeds, at, Fault::Isolate, nodes, lasting, 0);
+        let node = Targets::node(away);
+        wishes.add(steps, at, node.hit_by(Fault::Isolate), lasting);
         // Its disk may be slow, so that newer entries arrive before the older ones are durable.
         if choices.chance(1, 2) {
             let slow = lasting + Duration::from_millis(choices.between(50, 1_500));
-            act(deeds, at, Fault::SlowDisk, nodes, slow, choices.below(1 << 16));
+            wishes.add(steps, at, node.with_random(Fault::SlowDisk, choices.below(1 << 16)), slow);
         }
         // Requests just before it is disconnected, and after.
         for _ in 0..choices.below(80) {
             let early = Duration::from_micros(choices.below(4 * trip + 1));
             let late = Duration::from_micros(choices.below(8 * trip + 1));
             let node = choices.place(setting.nodes);
-            ask(choices, deeds, at + late - early.min(at), node, Request::Set);
+            ask(choices, steps, at + late - early.min(at), node, Request::Set);
         }
         // Meanwhile the others continue.
         for _ in 0..choices.between(6, 30) {
@@ -310,7 +268,7 @@ fn draw_lagging_nodes(
                 );
             let node = choices.place(setting.nodes);
             let request = Request::SetLarge(choices.place(30_000));
-            ask(choices, deeds, then, node, request);
+            ask(choices, steps, then, node, request);
         }
         at += lasting;
         for _ in 0..choices.below(4) {
@@ -325,7 +283,7 @@ fn draw_lagging_nodes(
                 Fault::CutLink,
             ]);
             let one = if fault == Fault::CutLink { away } else { Target::Leader };
-            act(deeds, soon, fault, Targets { one, other: Target::Leader, group: 0 }, lasting, 0);
+            wishes.add(steps, soon, Targets::pair(one, Target::Leader).hit_by(fault), lasting);
         }
         at += Duration::from_millis(choices.between(100, 2_500));
     }
@@ -336,9 +294,8 @@ fn draw_reshapes(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let trip = u64::try_from((setting.delay.1 + setting.disk.1).as_micros()).unwrap_or(u64::MAX);
     let pause = *choices.pick(&[300, 1_000, 3_000]);
     let trouble = choices.below(4);
@@ -350,18 +307,12 @@ fn draw_reshapes(
             group: choices.below(1 << setting.nodes),
         };
         let lasting = Duration::from_millis(choices.between(750, 3_000));
-        let reshape =
-            Disturbance { fault: Fault::Reshape, nodes, lasting, strength: choices.below(1 << 8) };
-        deeds.push(Deed { at, what: What::Disturb(reshape.clone()) });
+        steps.push(nodes.with_random(Fault::Reshape, choices.below(1 << 8)).at(at, lasting));
         // Another node requests another change meanwhile.
         if choices.chance(1, 6) {
             let nodes = Targets { one: Target::Node(choices.place(setting.nodes)), ..nodes };
             let soon = at + Duration::from_micros(choices.below(20 * trip + 1));
-            let strength = choices.below(1 << 8);
-            deeds.push(Deed {
-                at: soon,
-                what: What::Disturb(Disturbance { nodes, strength, ..reshape }),
-            });
+            steps.push(nodes.with_random(Fault::Reshape, choices.below(1 << 8)).at(soon, lasting));
         }
         for _ in 0..choices.below(trouble + 1) {
             let fault = *choices.pick(&[
@@ -380,13 +331,8 @@ fn draw_reshapes(
             let one = if choices.chance(2, 3) { Target::Leader } else { nodes.other };
             let group = choices.below(1 << setting.nodes);
             let lasting = Duration::from_millis(choices.between(50, 2_500));
-            if allowed(fault) {
-                let nodes = Targets { one, other: Target::Leader, group };
-                deeds.push(Deed {
-                    at: soon,
-                    what: What::Disturb(Disturbance { fault, nodes, lasting, strength: 0 }),
-                });
-            }
+            let nodes = Targets { one, other: Target::Leader, group };
+            wishes.add(steps, soon, nodes.hit_by(fault), lasting);
         }
         at += Duration::from_millis(choices.between(50, pause));
     }
@@ -399,56 +345,40 @@ fn draw_half_changes(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
-    let allowed = |fault| wishes.faults.as_ref().is_none_or(|faults| faults.contains(&fault));
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
-    let (all, leader) = ((1 << setting.nodes) - 1, (Target::Leader, Target::Leader));
-    let mut act =
-        |at: Duration, fault: Fault, (one, other), group: u64, lasting: Duration, strength: u64| {
-            if allowed(fault) {
-                let nodes = Targets { one, other, group };
-                deeds.push(Deed {
-                    at,
-                    what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-                });
-            }
-        };
+    let (all, leader) = ((1 << setting.nodes) - 1, Target::Leader);
+    let of_group = |group| Targets { group, ..Targets::node(leader) };
+    let mut act = |at, action, lasting| wishes.add(steps, at, action, lasting);
     let mut at = Duration::from_millis(choices.between(1_000, 4_000));
     while at < setting.hostile {
-        act(at, Fault::Reshape, leader, all, Duration::from_secs(3), 0);
+        act(at, reconfigure(leader, all), Duration::from_secs(3));
         at += setting.election_timeout * 8;
         let late = choices.between(timeout / 32, timeout / 8);
-        for nodes in all_links(setting) {
-            act(
-                at,
-                Fault::SlowLink,
-                nodes,
-                0,
-                setting.election_timeout * 14,
-                (late / 1_000).min(399),
-            );
+        for (from, to) in all_links(setting) {
+            act(at, slow_link(from, to, (late / 1_000).min(399)), setting.election_timeout * 14);
         }
         for node in (0..setting.nodes).map(Target::Node) {
             let slow = choices.below(timeout / 2_000 + 1).min(499);
-            act(at, Fault::SlowDisk, (node, node), 0, setting.election_timeout * 14, slow);
+            act(at, slow_disk(node, slow), setting.election_timeout * 14);
         }
         let few = 1 << choices.place(setting.nodes) | 1 << choices.place(setting.nodes);
         let away = Target::Node(choices.place(setting.nodes));
         let misses_half = choices.chance(1, 3);
         if misses_half {
-            act(at, Fault::Isolate, (away, away), 0, setting.election_timeout * 4, 0);
+            act(at, Action::Isolate { node: away.into() }, setting.election_timeout * 4);
         }
         at += Duration::from_micros(choices.below(timeout));
-        act(at, Fault::Reshape, leader, few, Duration::from_secs(3), 0);
+        act(at, reconfigure(leader, few), Duration::from_secs(3));
         at += Duration::from_micros(choices.between(late, 2 * late + timeout / 2));
         if misses_half {
-            act(at, Fault::Snapshot, leader, all, Duration::ZERO, 0);
+            act(at, of_group(all).hit_by(Fault::Snapshot), Duration::ZERO);
         } else {
             let cut_off = Duration::from_micros(choices.between(timeout, timeout * 5 / 2));
-            act(at, Fault::Isolate, leader, 0, cut_off, 0);
+            act(at, Action::Isolate { node: leader.into() }, cut_off);
             at += cut_off;
-            act(at, Fault::Partition, leader, few, setting.election_timeout * 5, 0);
+            act(at, of_group(few).hit_by(Fault::Partition), setting.election_timeout * 5);
         }
         at += setting.election_timeout * 9 + Duration::from_millis(choices.below(1_000));
     }
@@ -460,7 +390,7 @@ pub(super) fn draw_renewals(
     choices: &mut Choices<'_>,
     wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     if setting.nodes < 2 || wishes.faults.is_some() || !choices.chance(1, 12) {
         return;
@@ -471,9 +401,7 @@ pub(super) fn draw_renewals(
         let all = (1 << setting.nodes) - 1;
         let group = if choices.chance(1, 4) { all } else { 1 << choices.place(setting.nodes) };
         let nodes = Targets { one: node, other: node, group };
-        let renew =
-            Disturbance { fault: Fault::Renew, nodes, lasting: Duration::ZERO, strength: 0 };
-        deeds.push(Deed { at, what: What::Disturb(renew) });
+        steps.push(nodes.hit_by(Fault::Renew).at(at, Duration::ZERO));
         at += Duration::from_micros(choices.between(100, 3_000_000));
     }
 }
@@ -483,7 +411,7 @@ pub(super) fn draw_renewals(
 pub(super) fn draw_old_programs(
     choices: &mut Choices<'_>,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     let hostile = u64::try_from(setting.hostile.as_millis()).unwrap_or(u64::MAX);
     for node in 0..setting.nodes {
@@ -491,9 +419,9 @@ pub(super) fn draw_old_programs(
         for _ in 0..choices.between(1, 3) {
             let lasting = Duration::from_millis(choices.between(300, hostile / 2));
             let one = if choices.chance(1, 4) { Target::Leader } else { Target::Node(node) };
-            let nodes = Targets { one, other: one, group: 0 };
-            let old = Disturbance { fault: Fault::OldProgram, nodes, lasting, strength: 0 };
-            deeds.push(Deed { at: Duration::from_millis(from), what: What::Disturb(old) });
+            steps.push(
+                Action::OldProgram { node: one.into() }.at(Duration::from_millis(from), lasting),
+            );
             from += choices.below(hostile);
         }
     }
@@ -508,14 +436,14 @@ pub(super) fn all_links(setting: &Setting) -> impl Iterator<Item = (Target, Targ
 
 fn ask(
     choices: &mut Choices<'_>,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
     at: Duration,
     node: usize,
     request: Request,
 ) {
     let budget = Duration::from_secs(5);
     let ask = Ask { client: node as u64 + 1, node, key: choices.below(8), request, budget };
-    deeds.push(Deed { at, what: What::Ask(ask) });
+    steps.push(Step { at, what: What::Ask(ask) });
 }
 
 /// Deletes the disks of a majority. Later the other nodes are down for a while, too. No second
@@ -523,18 +451,16 @@ fn ask(
 /// unreachable for as long as a new bootstrap would need.
 pub(super) fn draw_lost_majority(
     choices: &mut Choices<'_>,
+    wishes: &Wishes,
     setting: &Setting,
-    deeds: &mut Vec<Deed>,
+    steps: &mut Vec<Step>,
 ) {
     if !setting.lease && choices.chance(1, 2) {
-        return draw_lost_candidate(choices, setting, deeds);
+        return draw_lost_candidate(choices, wishes, setting, steps);
     }
     let mut act = |at: u64, fault: Fault, node: usize, lasting: u64| {
-        let one = Target::Node(node);
-        let nodes = Targets { one, other: one, group: 0 };
-        let lasting = Duration::from_millis(lasting);
-        let disturbance = Disturbance { fault, nodes, lasting, strength: 0 };
-        deeds.push(Deed { at: Duration::from_millis(at), what: What::Disturb(disturbance) });
+        let [at, lasting] = [at, lasting].map(Duration::from_millis);
+        wishes.add(steps, at, Targets::node(Target::Node(node)).hit_by(fault), lasting);
     };
     let first = choices.place(setting.nodes);
     // Or they are down at the same time, for less than a new bootstrap would wait for them.
@@ -555,30 +481,28 @@ pub(super) fn draw_lost_majority(
 
 /// Deletes the disk of a candidate before it can bootstrap a cluster, while the others are too slow
 /// to do so. A node that has voted for it must not vote for its next incarnation in the same term.
-fn draw_lost_candidate(choices: &mut Choices<'_>, setting: &Setting, deeds: &mut Vec<Deed>) {
+fn draw_lost_candidate(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    steps: &mut Vec<Step>,
+) {
     let timeout = u64::try_from(setting.election_timeout.as_micros()).unwrap_or(u64::MAX);
     let first = choices.place(setting.nodes);
-    let mut act = |at: u64,
-                   fault: Fault,
-                   (one, other): (Target, Target),
-                   lasting: Duration,
-                   strength: u64| {
-        let nodes = Targets { one, other, group: 0 };
-        let at = Duration::from_micros(at);
-        deeds.push(Deed {
-            at,
-            what: What::Disturb(Disturbance { fault, nodes, lasting, strength }),
-        });
-    };
+    let mut act =
+        |at, action, lasting| wishes.add(steps, Duration::from_micros(at), action, lasting);
     let long = setting.election_timeout * 8;
     let late = choices.between(timeout / 8, timeout / 3);
-    for nodes in all_links(setting) {
-        act(0, Fault::SlowLink, nodes, long, (late / 1_000).min(399));
+    for (from, to) in all_links(setting) {
+        act(0, slow_link(from, to, (late / 1_000).min(399)), long);
     }
     for node in (0..setting.nodes).filter(|node| *node != first).map(Target::Node) {
-        act(timeout / 8, Fault::ClockStop, (node, node), long, 0);
+        act(timeout / 8, Action::ClockStop { node: node.into() }, long);
     }
     let short = Duration::from_micros(choices.between(100, 20_000));
-    let first = Target::Node(first);
-    act(choices.between(timeout, 4 * timeout), Fault::Wipe, (first, first), short, 0);
+    act(
+        choices.between(timeout, 4 * timeout),
+        Action::Wipe { node: Target::Node(first).into() },
+        short,
+    );
 }

@@ -9,7 +9,7 @@ use crate::schedule::choice::Choices;
 use crate::schedule::events::Events;
 use crate::schedule::plan::extra::{ExtraSetting, Scenario};
 use crate::schedule::plan::{Plan, Setting};
-use crate::schedule::steps::{Discovery, HANDOVER, VOTERS};
+use crate::schedule::variants::{Discovery, HANDOVER, VOTERS};
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     use Scenario::{Events, Failover, Handover, OrderlyRestart, SlowCopy, SoleVoter};
@@ -73,7 +73,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     if scenario == Failover && choices.chance(1, 4) {
         settings.push(ExtraSetting::HungDisk { busy: choices.chance(1, 2) });
     }
-    Plan { setting, deeds: settings.into_iter().map(ExtraSetting::deed).collect() }
+    Plan { setting, steps: settings.into_iter().map(ExtraSetting::step).collect() }
 }
 
 /// Draws the scenario `events` with its faults, for replicas that know their grace.
@@ -82,9 +82,9 @@ fn draw_events(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     let mut plan = mostly_without_disaster(choices, plan);
     let grace = Events::of(&plan.setting, Discovery::of(&plan).expect("it was drawn")).grace;
     let seconds = |span: Duration| u32::try_from(span.as_secs()).expect("short");
-    plan.deeds.insert(
+    plan.steps.insert(
         0,
-        ExtraSetting::Grace { handover: seconds(HANDOVER), stated: seconds(grace), real: 0 }.deed(),
+        ExtraSetting::Grace { handover: seconds(HANDOVER), stated: seconds(grace), real: 0 }.step(),
     );
     plan
 }

@@ -1,10 +1,10 @@
 //! Schedule files: a plan as text, with one line for each fault and request.
 //!
 //! ```text
-//! diskeyval schedule 1
+//! diskeyval schedule 2
 //! nodes 3
 //! at 1.5s client 1 asks n2 set k0 within 2s
-//! at 2250ms crash leader n1 group 0 for 300ms strength 0
+//! at 2250ms crash leader for 300ms
 //! ```
 //!
 //! `docs/internals/schedules.md` explains every line.
@@ -14,20 +14,18 @@ use core::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
 
-use super::extra::{Extra, ExtraFault, ExtraSetting, Return, Scenario};
+use super::extra::{Return, Scenario};
 use super::{
-    Ask, Deed, Disturbance, EXACT, HOLDS, Plan, Request, Reshape, Rest, Setting, TIMES_OUT, Target,
-    Targets, What,
+    Action, Ask, ExtraSetting, Habits, Injection, Plan, Request, Reshape, Rest, Setting, Step,
+    Target, What, version1,
 };
-use crate::schedule::faults::Fault;
-use crate::schedule::steps::Discovery;
+use crate::schedule::variants::Discovery;
 
-/// The first line of every schedule file.
-const HEAD: &str = "diskeyval schedule 1";
+/// The first line of a schedule file.
+const HEAD: &str = "diskeyval schedule 2";
 
-/// Faults with a bit in their strength that have a name of their own.
-const VARIANTS: &[(&str, Fault, u64)] =
-    &[("hold", Fault::SlowLink, HOLDS), ("time-out", Fault::Transfer, TIMES_OUT)];
+/// The parameter that a line has without its name, before the duration.
+pub(super) const NODE: &str = "node";
 
 /// A schedule has a syntax error or contradicts itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +51,7 @@ impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEAD}")?;
         write!(f, "{}", self.setting)?;
-        self.deeds.iter().try_for_each(|deed| writeln!(f, "{deed}"))
+        self.steps.iter().try_for_each(|step| writeln!(f, "{step}"))
     }
 }
 
@@ -65,7 +63,7 @@ impl fmt::Debug for Plan {
 }
 
 /// Prints its line of a schedule.
-impl fmt::Debug for Deed {
+impl fmt::Debug for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -74,10 +72,17 @@ impl fmt::Debug for Deed {
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let span = |(from, to): (Duration, Duration)| format!("{} {}", Span(from), Span(to));
-        writeln!(f, "noise {}", self.variant())?;
-        if self.is_exact() {
-            writeln!(f, "exact")?;
-        }
+        writeln!(f, "noise {}", self.noise)?;
+        let Habits { applies_later, no_events, all_upgrade, priorities } = self.habits;
+        let flags = [
+            (self.exact, "exact"),
+            (self.programs, "programs"),
+            (applies_later, "applies-later"),
+            (no_events, "no-events"),
+            (all_upgrade, "all-upgrade"),
+        ];
+        flags.iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, it)| writeln!(f, "{it}"))?;
+        priorities.iter().try_for_each(|first| writeln!(f, "priorities {first}"))?;
         writeln!(f, "nodes {}", self.nodes)?;
         writeln!(f, "hostile {}", Span(self.hostile))?;
         write!(f, "core")?;
@@ -111,10 +116,10 @@ impl fmt::Display for Setting {
     }
 }
 
-impl fmt::Display for Deed {
+impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.what {
-            What::Extra(setting @ Extra::Setting(_)) => setting.fmt(f),
+            setting @ What::Setting(_) => setting.fmt(f),
             what => write!(f, "at {} {what}", Span(self.at)),
         }
     }
@@ -123,7 +128,10 @@ impl fmt::Display for Deed {
 impl fmt::Display for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            What::Extra(extra) => extra.fmt(f),
+            What::Setting(setting) => {
+                f.write_str(setting.name())?;
+                setting.parameters().iter().try_for_each(|word| write!(f, " {word}"))
+            }
             What::Ask(ask) => {
                 let (verb, size) = verb(ask.request);
                 write!(f, "client {} asks n{} {verb} k{}", ask.client, ask.node + 1, ask.key)?;
@@ -132,14 +140,17 @@ impl fmt::Display for What {
                 }
                 write!(f, " within {}", Span(ask.budget))
             }
-            What::Disturb(disturbance) => {
-                let Disturbance { fault, nodes, lasting, strength } = disturbance;
-                let variant =
-                    VARIANTS.iter().find(|(_, of, bit)| of == fault && strength & bit != 0);
-                let (name, strength) = variant
-                    .map_or((fault.name(), *strength), |(name, _, bit)| (name, strength ^ bit));
-                write!(f, "{name} {} {}", nodes.one, nodes.other)?;
-                write!(f, " group {:b} for {} strength {strength}", nodes.group, Span(*lasting))
+            What::Fault(Injection { action, lasting }) => {
+                f.write_str(action.name())?;
+                let mut words = &action.parameters()[..];
+                if let [name, node, rest @ ..] = words
+                    && name == NODE
+                {
+                    write!(f, " {node}")?;
+                    words = rest;
+                }
+                write!(f, " for {}", Span(*lasting))?;
+                words.iter().try_for_each(|word| write!(f, " {word}"))
             }
         }
     }
@@ -229,8 +240,9 @@ impl Plan {
         let mut lines = text.lines().enumerate().map(|(at, line)| (at + 1, line.trim()));
         let mut lines =
             lines.by_ref().filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-        match lines.next() {
-            Some((_, HEAD)) => {}
+        let is_version_1 = match lines.next() {
+            Some((_, HEAD)) => false,
+            Some((_, version1::HEAD)) => true,
             Some((line, _)) => {
                 return Err(ParseError {
                     line,
@@ -242,13 +254,17 @@ impl Plan {
                     format!("there is nothing in it, and a schedule begins with the line `{HEAD}`");
                 return Err(ParseError { line: 0, why });
             }
-        }
-        let mut plan = Plan { setting: Setting::plain(3), deeds: Vec::new() };
-        let mut core = None;
+        };
+        let mut plan = Plan { setting: Setting::plain(3), steps: Vec::new() };
+        let (mut core, mut later) = (None, Vec::new());
         for (line, words) in lines {
             let words: Vec<&str> = words.split_whitespace().collect();
             let read = match words.as_slice() {
-                ["at", at, rest @ ..] => read_deed(at, rest).map(|deed| plan.deeds.push(deed)),
+                ["at", at, rest @ ..] => {
+                    // A fault of version 1 depends on settings, which may follow it.
+                    later.push((line, *at, rest.to_vec()));
+                    Ok(())
+                }
                 ["core", nodes @ ..] => nodes
                     .iter()
                     .map(|node| read_node(node))
@@ -258,18 +274,31 @@ impl Plan {
                     .split_first()
                     .and_then(|(name, rest)| ExtraSetting::parse(name, rest))
                 {
-                    Some(extra) => extra.map(|extra| plan.deeds.push(extra.deed())),
+                    Some(extra) => extra.map(|extra| plan.steps.push(extra.step())),
                     None => read_setting(&mut plan.setting, words),
                 },
             };
             read.map_err(|why| ParseError { line, why })?;
         }
+        if is_version_1 {
+            version1::convert_noise(&mut plan.setting);
+        }
+        for (line, at, words) in later {
+            let what = match words[..] {
+                ["client", ..] => read_ask(&words).map(What::Ask),
+                _ if is_version_1 => version1::read_fault(&words, &plan.setting).map(What::Fault),
+                _ => read_fault(&words).map(What::Fault),
+            };
+            let step = parse_span(at).and_then(|at| Ok(Step { at, what: what? }));
+            plan.steps.push(step.map_err(|why| ParseError { line, why })?);
+        }
         // The number of nodes is not checked yet.
         let all = 0..plan.setting.nodes.min(diskeyval_core::MAX_MEMBERS);
         plan.setting.core = core.unwrap_or_else(|| all.collect());
-        plan.deeds.small_sort_by_key(|deed| deed.at);
+        plan.steps.small_sort_by_key(|step| step.at);
         let whole = |why| ParseError { line: 0, why };
         plan.check().map_err(whole)?;
+        plan.simplify_fallbacks();
         Ok(plan)
     }
 
@@ -296,7 +325,7 @@ impl Plan {
             return Err("with `discovery`, the election timeout is at most 500ms".into());
         }
         let runs_all_the_time =
-            self.setting.has_programs() || !Plan::outside_clients(&self.deeds).is_empty();
+            self.setting.programs || !Plan::outside_clients(&self.steps).is_empty();
         if runs_all_the_time && discovery.scenario.may_found_twice(*memory) {
             let name = discovery.scenario.name();
             return Err(format!(
@@ -308,13 +337,13 @@ impl Plan {
     }
 
     fn check_returns(&self) -> Result<(), String> {
-        let Some(case) = ExtraSetting::returns(&self.deeds) else { return Ok(()) };
+        let Some(case) = ExtraSetting::returns(&self.steps) else { return Ok(()) };
         let scenario = Discovery::of(self).map(|discovery| discovery.scenario);
         let has_its_nodes = match case {
             Return::Observers => scenario == Some(Scenario::Init),
             _ => scenario.is_none() && self.setting.nodes == 3,
         };
-        let has_backups = ExtraSetting::all_of(&self.deeds)
+        let has_backups = ExtraSetting::all_of(&self.steps)
             .any(|setting| setting == ExtraSetting::Init { backups: true });
         if has_its_nodes && has_backups && !self.setting.memory {
             return Ok(());
@@ -325,12 +354,13 @@ impl Plan {
     }
 
     fn check_nodes(&self) -> Result<(), String> {
-        for deed in &self.deeds {
-            let named = match &deed.what {
-                What::Ask(ask) => &[Target::Node(ask.node)][..],
-                What::Disturb(Disturbance { nodes, .. }) => &[nodes.one, nodes.other],
-                What::Extra(Extra::Fault { target, .. }) => &[*target],
-                What::Extra(Extra::Setting(_)) => &[],
+        for step in &self.steps {
+            let named = match step.what {
+                What::Ask(ref ask) => vec![Target::Node(ask.node)],
+                What::Fault(Injection { action, .. }) => {
+                    action.checked()?.victims_mut().iter().map(|victim| victim.target).collect()
+                }
+                What::Setting(_) => Vec::new(),
             };
             if named
                 .iter()
@@ -338,7 +368,7 @@ impl Plan {
             {
                 let nodes = self.setting.nodes;
                 return Err(format!(
-                    "`{deed}` names a node that is none of the {nodes}: say n1 to n{nodes}"
+                    "`{step}` names a node that is none of the {nodes}: say n1 to n{nodes}"
                 ));
             }
         }
@@ -359,8 +389,15 @@ pub(super) fn read_node(text: &str) -> Result<usize, String> {
 
 fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
     match words {
-        ["noise", value] => setting.noise = number::<u64>(value)? | setting.noise & EXACT,
-        ["exact"] => setting.noise |= EXACT,
+        ["noise", value] => setting.noise = number(value)?,
+        ["exact"] => setting.exact = true,
+        ["programs"] => setting.programs = true,
+        ["applies-later"] => setting.habits.applies_later = true,
+        ["no-events"] => setting.habits.no_events = true,
+        ["all-upgrade"] => setting.habits.all_upgrade = true,
+        ["priorities", first @ ("0" | "1" | "2")] => {
+            setting.habits.priorities = Some(number(first)?)
+        }
         ["nodes", value] => setting.nodes = number(value)?,
         ["hostile", value] => setting.hostile = parse_span(value)?,
         ["rest", value] => {
@@ -398,64 +435,67 @@ fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
-    let at = parse_span(at)?;
-    if let Some(extra) = ExtraFault::read(at, words) {
-        return extra;
-    }
-    let what = match words {
-        ["client", client, "asks", node, verb, key, rest @ ..] => {
-            let (size, rest) = match rest {
-                ["of", size, rest @ ..] => (Some(number(size)?), rest),
-                rest => (None, rest),
-            };
-            let ["within", budget] = rest else {
-                return Err("at the end of what a client asks stands how long it waits: `within \
-                            2s`"
-                .into());
-            };
-            let key =
-                key.strip_prefix('k').ok_or_else(|| format!("{key:?} is no key: say k0, k1, …"))?;
-            What::Ask(Ask {
-                client: number(client)?,
-                node: read_node(node)?,
-                key: number(key)?,
-                request: read_verb(verb, size)?,
-                budget: parse_span(budget)?,
-            })
-        }
-        [fault, one, other, "group", group, "for", lasting, "strength", strength] => {
-            let (fault, bit) = match VARIANTS.iter().find(|(name, ..)| name == fault) {
-                Some((_, fault, bit)) => (*fault, *bit),
-                None => (fault.parse().map_err(|error| format!("{error}"))?, 0),
-            };
-            let group = u64::from_str_radix(group, 2)
-                .map_err(|_| format!("{group:?} is no set of bits"))?;
-            let nodes = Targets { one: read_target(one)?, other: read_target(other)?, group };
-            What::Disturb(Disturbance {
-                fault,
-                nodes,
-                lasting: parse_span(lasting)?,
-                strength: number::<u64>(strength)? | bit,
-            })
-        }
-        other => {
-            let line = other.join(" ");
-            return Err(format!(
-                "`{line}` is nothing that can be done: say `client 1 asks n2 get k0 within 2s`, \
-                 or `crash n1 n2 group 0 for 1s strength 0`"
-            ));
-        }
+fn read_ask(words: &[&str]) -> Result<Ask, String> {
+    let ["client", client, "asks", node, verb, key, rest @ ..] = words else {
+        return Err(not_understood(words));
     };
-    Ok(Deed { at, what })
+    let (size, rest) = match rest {
+        ["of", size, rest @ ..] => (Some(number(size)?), rest),
+        rest => (None, rest),
+    };
+    let ["within", budget] = rest else {
+        return Err("at the end of what a client asks stands how long it waits: `within 2s`".into());
+    };
+    let key = key.strip_prefix('k').ok_or_else(|| format!("{key:?} is no key: say k0, k1, …"))?;
+    Ok(Ask {
+        client: number(client)?,
+        node: read_node(node)?,
+        key: number(key)?,
+        request: read_verb(verb, size)?,
+        budget: parse_span(budget)?,
+    })
 }
 
-pub(super) fn read_target(text: &str) -> Result<Target, String> {
-    match text {
-        "leader" => Ok(Target::Leader),
-        "candidate" => Ok(Target::Candidate),
-        "follower" => Ok(Target::Follower),
-        node => read_node(node).map(Target::Node),
+/// Reads `NAME [NODE] for SPAN`, and further parameters by their names.
+pub(super) fn read_fault(words: &[&str]) -> Result<Injection, String> {
+    let Some((name, rest)) = words.split_first() else { return Err(not_understood(words)) };
+    let Some((_, form)) = Action::FORMS.iter().find(|(known, _)| known == name) else {
+        let names = Vec::from_iter(Action::FORMS.iter().map(|(name, _)| *name)).join(", ");
+        return Err(format!("there is no fault {name:?}; the names are: {names}"));
+    };
+    let has_node = form.first() == Some(&NODE);
+    let named = &form[usize::from(has_node)..];
+    let (lasting, parameters) = match rest {
+        [node, "for", lasting, rest @ ..] if has_node => (lasting, [&[NODE, node], rest].concat()),
+        ["for", lasting, rest @ ..] if !has_node => (lasting, rest.to_vec()),
+        _ => (&"", Vec::new()),
+    };
+    let names = parameters.iter().step_by(2);
+    if lasting.is_empty() || parameters.len() != 2 * form.len() || !names.eq(form.iter()) {
+        let node = if has_node { " n1" } else { "" };
+        let named = String::from_iter(named.iter().map(|name| format!(" {name} …")));
+        return Err(format!("the form of this fault is `{name}{node} for 1s{named}`"));
+    }
+    let action = Action::parse(name, &parameters).ok_or_else(|| not_understood(words))??;
+    Ok(Injection { action, lasting: parse_span(lasting)? })
+}
+
+fn not_understood(words: &[&str]) -> String {
+    format!(
+        "`{}` is nothing that can be done: say `client 1 asks n2 get k0 within 2s`, or `crash n1 \
+         for 1s`",
+        words.join(" ")
+    )
+}
+
+impl Target {
+    pub(super) fn parse(text: &str) -> Result<Target, String> {
+        match text {
+            "leader" => Ok(Target::Leader),
+            "candidate" => Ok(Target::Candidate),
+            "follower" => Ok(Target::Follower),
+            node => read_node(node).map(Target::Node),
+        }
     }
 }
 
@@ -500,6 +540,9 @@ impl Setting {
     pub fn plain(nodes: usize) -> Setting {
         Setting {
             noise: 0,
+            exact: false,
+            programs: false,
+            habits: Habits::default(),
             nodes,
             hostile: Duration::from_secs(10),
             core: (0..nodes).collect(),
@@ -616,6 +659,55 @@ mod tests {
         }
     }
 
+    fn parse(lines: &str) -> Result<Plan, String> {
+        Plan::parse(&format!("{HEAD}\n{lines}")).map_err(|misread| misread.to_string())
+    }
+
+    #[test]
+    fn a_line_is_parsed_to_typed_parameters_and_written_again() {
+        let lines = "catch-up bytes 500000 delay 40ms rate 4294967295 empty yes\nat 1s load \
+                     leader/n3 for 2s rate 200 size 1000 keys 4\nat 1s partition for 1s group 11\n";
+        let plan = parse(lines).expect("a schedule");
+        let (delay, second) = (Duration::from_millis(40), Duration::from_secs(1));
+        let steps = [
+            ExtraSetting::CatchUp { bytes: 500_000, delay, rate: u32::MAX, empty: true }.step(),
+            Action::Load { node: Target::Leader.or(2), rate: 200, size: 1000, keys: 4 }
+                .at(second, second * 2),
+            Action::Partition { group: super::super::Group(0b11) }.at(second, second),
+        ];
+        assert_eq!(plan.steps, steps);
+        assert!(plan.to_string().ends_with(lines), "{plan}");
+    }
+
+    #[test]
+    fn a_wrong_line_is_refused_with_what_is_expected() {
+        for (line, expected) in [
+            ("at 1s load n1 for 1s rate 0 size 1 keys 1", "`rate` is 1 to 10000"),
+            ("at 1s load n1 for 1s size 1 rate 1 keys 1", "`load n1 for 1s rate … size … keys …`"),
+            ("at 1s burst n1 keys 1", "`burst n1 for 1s keys …`"),
+            ("at 1s partition n1 for 1s group 1", "`partition for 1s group …`"),
+            ("at 1s burst n4 for 1s keys 1", "none of the 3"),
+            ("at 1s far-link n1 for 1s delay 1ns rate 1000", "whole microseconds"),
+            ("at 1s cut-link n1 for 1s to n65537", "none of the 3"),
+            ("at 1s power-cut for 1s group 1 later 0s keeps some", "say any, none, all"),
+            ("mass-expiry keys 1 more", "`keys …`"),
+        ] {
+            let why = parse(line).expect_err(line);
+            assert!(why.contains(expected), "{line}: {why}");
+        }
+    }
+
+    #[test]
+    fn the_reference_of_schedules_has_every_name() {
+        let reference = include_str!("../../../../docs/internals/schedules.md");
+        for (name, _) in Action::FORMS.iter().chain(ExtraSetting::FORMS) {
+            assert!(
+                [' ', '`'].iter().any(|end| reference.contains(&format!("- `{name}{end}"))),
+                "{name}"
+            );
+        }
+    }
+
     #[test]
     fn spans_are_read_exactly() {
         let nanos = |text| parse_span(text).map(|span| span.as_nanos());
@@ -647,7 +739,7 @@ mod tests {
         assert_eq!(lines("nodes 9"), Err(0));
         assert_eq!(lines(&format!("nodes {}", usize::MAX)), Err(0));
         assert_eq!(lines("nodes 5\ncore n1 n2"), Err(0), "no majority");
-        assert_eq!(lines("nodes 3\nat 1s crash n9 n1 group 0 for 1s strength 0"), Err(0));
+        assert_eq!(lines("nodes 3\nat 1s crash n9 for 1s"), Err(0));
         assert_eq!(lines("\n# a word\nat 1s explode"), Err(4));
         assert_eq!(lines("at 1s client 1 asks n1 set k0"), Err(2));
         assert_eq!(lines("delay 2s 1s"), Err(0));

@@ -3,10 +3,7 @@
 use core::time::Duration;
 
 use crate::cluster::{Upcoming, World};
-use crate::schedule::faults::Fault;
-use crate::schedule::plan::{
-    Deed, Disturbance, ENDS_PROCESS, HOLDS, TIMES_OUT, Target, Targets, What,
-};
+use crate::schedule::plan::{Action, Group, Sectors, Step, Target, Victim};
 use crate::trace::observe::Time;
 
 /// A kind of move. *Long* is two to three election timeouts.
@@ -61,7 +58,7 @@ const SOON: Duration = Duration::from_millis(10);
 
 /// Returns the faults of these kinds that change the step at `next`. They begin at `at`, just
 /// before it.
-pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) -> Vec<Deed> {
+pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) -> Vec<Step> {
     let timeout = world.setting.election_timeout;
     let until = |grid: Duration, least: Duration| {
         let grid = u64::try_from(grid.as_nanos()).unwrap_or(u64::MAX);
@@ -72,62 +69,71 @@ pub(super) fn before(world: &World<'_>, at: Time, next: Time, kinds: &[Move]) ->
         until(SOON, SOON / 10),
         until(timeout, timeout * 2),
     );
-    let (mut deeds, places) = (Vec::new(), world.places());
+    let (mut steps, places) = (Vec::new(), world.places());
     let place = |node: usize| {
         places.iter().position(|other| *other == node).filter(|at| *at < world.setting.nodes)
     };
-    let mut add = |kind: Move,
-                   fault: Fault,
-                   (one, other): (usize, usize),
-                   lasting: Duration,
-                   strength: u64| {
-        let (Some(one), Some(other)) = (place(one), place(other)) else { return };
-        let nodes = Targets { one: Target::Node(one), other: Target::Node(other), group: 1 << one };
-        let what = What::Disturb(Disturbance { fault, nodes, lasting, strength });
-        let deed = Deed { at: at.since(Time(0)), what };
-        if kinds.contains(&kind) && !deeds.contains(&deed) {
-            deeds.push(deed);
+    let victim = |node: usize| place(node).map(|place| Victim::from(Target::Node(place)));
+    let mut add = |kind: Move, action: Action, lasting: Duration| {
+        let step = action.at(at.since(Time(0)), lasting);
+        if kinds.contains(&kind) && !steps.contains(&step) {
+            steps.push(step);
         }
     };
     let upcoming = world.upcoming(next);
     for event in &upcoming {
-        let node = match *event {
-            Upcoming::Message { from, to } => {
-                add(Move::Delay, Fault::SlowLink, (from, to), hop, HOLDS);
-                add(Move::Hold, Fault::SlowLink, (from, to), long, HOLDS);
-                add(Move::Cut, Fault::CutLink, (from.min(to), from.max(to)), Duration::ZERO, 0);
-                add(Move::Isolate, Fault::Isolate, (from, from), long, 0);
-                to
+        let hit = match *event {
+            Upcoming::Message { from, to: receiver } => {
+                if let (Some(node), Some(to)) = (victim(from), victim(receiver)) {
+                    add(Move::Delay, Action::Hold { node, to }, hop);
+                    add(Move::Hold, Action::Hold { node, to }, long);
+                    let (node, to) = if from < receiver { (node, to) } else { (to, node) };
+                    add(Move::Cut, Action::CutLink { node, to }, Duration::ZERO);
+                }
+                if let Some(node) = victim(from) {
+                    add(Move::Isolate, Action::Isolate { node }, long);
+                }
+                receiver
             }
-            Upcoming::ClientMessage { client, node } => {
-                add(Move::Client, Fault::LostClients, (node, node), Duration::ZERO, 0);
-                add(Move::Client, Fault::PausedClient, (0, 0), long, client as u64);
-                add(Move::Client, Fault::PausedClient, (0, 0), soon, client as u64 | ENDS_PROCESS);
-                node
+            Upcoming::ClientMessage { client, node: server } => {
+                if let Some(node) = victim(server) {
+                    add(Move::Client, Action::LostClients { node }, Duration::ZERO);
+                }
+                let client = client as u64;
+                add(Move::Client, Action::PausedClient { client }, long);
+                add(Move::Client, Action::RestartedClient { client }, soon);
+                server
             }
-            Upcoming::Disk(node) => {
-                add(Move::Delay, Fault::StalledDisk, (node, node), hop, 0);
-                add(Move::Stall, Fault::StalledDisk, (node, node), long, 0);
-                node
+            Upcoming::Disk(owner) => {
+                if let Some(node) = victim(owner) {
+                    add(Move::Delay, Action::StalledDisk { node }, hop);
+                    add(Move::Stall, Action::StalledDisk { node }, long);
+                }
+                owner
             }
-            Upcoming::Timer(node) => {
-                add(Move::Delay, Fault::Freeze, (node, node), hop, 0);
-                node
+            Upcoming::Timer(owner) => {
+                if let Some(node) = victim(owner) {
+                    add(Move::Delay, Action::Freeze { node }, hop);
+                }
+                owner
             }
         };
         // Between two of its events a node does nothing, so the moment before each stands for all
         // since the last.
-        add(Move::Freeze, Fault::Freeze, (node, node), long, 0);
-        add(Move::Wipe, Fault::Wipe, (node, node), soon, 0);
-        add(Move::Crash, Fault::Crash, (node, node), soon, 0);
-        for keeps in (0..4).filter(|_| world.has_unsynced_data(node)) {
-            add(Move::Crash, Fault::PowerCut, (node, node), soon, keeps);
+        let (Some(node), Some(place)) = (victim(hit), place(hit)) else { continue };
+        add(Move::Freeze, Action::Freeze { node }, long);
+        add(Move::Wipe, Action::Wipe { node }, soon);
+        add(Move::Crash, Action::Crash { node }, soon);
+        if world.has_unsynced_data(hit) {
+            let (group, later) = (Group(1 << place), Duration::ZERO);
+            for keeps in [Sectors::None, Sectors::All, Sectors::First, Sectors::Rest] {
+                add(Move::Crash, Action::PowerCut { group, later, keeps }, soon);
+            }
         }
     }
-    for node in
-        places.iter().copied().filter(|node| !upcoming.is_empty() && world.may_time_out(*node, at))
-    {
-        add(Move::TimeOut, Fault::Transfer, (node, node), Duration::ZERO, TIMES_OUT);
+    let may_time_out = |node: &usize| !upcoming.is_empty() && world.may_time_out(*node, at);
+    for node in places.iter().copied().filter(may_time_out).filter_map(victim) {
+        add(Move::TimeOut, Action::TimeOut { node }, Duration::ZERO);
     }
-    deeds
+    steps
 }

@@ -4,9 +4,9 @@ use core::ops::Range;
 use core::time::Duration;
 
 use super::Move;
+use crate::schedule::plan::Plan;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::plan::{EXACT, Plan};
-use crate::schedule::steps::Discovery;
+use crate::schedule::variants::Discovery;
 
 /// A run to explore.
 #[derive(Clone, Debug)]
@@ -37,16 +37,14 @@ const SCOPES: &[(&str, &str)] = &[
 
 impl Scope {
     /// Returns a scope that makes moves of all kinds in a part of the fault phase of a plan. The
-    /// plan is run [exactly](crate::plan::Setting::is_exact).
+    /// plan is run [exactly](crate::plan::Setting::exact).
     ///
     /// # Errors
     /// A message that says what is impossible.
     pub fn new(mut plan: Plan, window: Range<Duration>) -> Result<Scope, String> {
         plan.check()?;
-        if plan.setting.has_programs() {
-            return Err(
-                "programs on the nodes cannot be explored: use a `noise` below 4294967296".into()
-            );
+        if plan.setting.programs {
+            return Err("programs on the nodes cannot be explored: leave out `programs`".into());
         }
         if Discovery::of(&plan).is_some_and(|it| it.scenario != Scenario::Steady || it.after > 0) {
             return Err("a platform that reacts cannot be explored: use `scenario steady` and \
@@ -65,7 +63,7 @@ impl Scope {
                  lasts {hostile:?}"
             ));
         }
-        plan.setting.noise |= EXACT;
+        plan.setting.exact = true;
         Ok(Scope { plan, window, kinds: Move::ALL.to_vec() })
     }
 

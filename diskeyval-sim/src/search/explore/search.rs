@@ -9,8 +9,8 @@ use diskeyval_proto::internal::SmallSort;
 use super::state::{Buffer, State};
 use super::{Bounds, Counts, End, Explored, Scope, moves};
 use crate::scenario::run::finish;
-use crate::schedule::plan::Deed;
-use crate::trace::observe::{Time, Violation};
+use crate::schedule::plan::Step;
+use crate::trace::observe::{Rule, Time, Violation};
 use crate::workload::caught;
 
 /// A state is hashed if nothing happens for this long. Runs hardly ever meet while messages are in
@@ -92,11 +92,11 @@ impl Search<'_> {
         let violation = match walked {
             Ok(Ok(()) | Err(Stop::Ended)) => return,
             Ok(Err(Stop::Violated(violation))) => violation,
-            Err(what) => Violation { rule: "assert", what },
+            Err(what) => Violation::new(Rule::Assert, what),
         };
         let mut plan = self.scope.plan.clone();
-        plan.deeds.append(&mut walker.path);
-        plan.deeds.small_sort_by_key(|deed| deed.at);
+        plan.steps.append(&mut walker.path);
+        plan.steps.small_sort_by_key(|step| step.at);
         let end = &mut self.shared().end;
         if !matches!(end, Some(End::Violated(..))) {
             *end = Some(End::Violated(Box::new(plan), violation));
@@ -110,7 +110,7 @@ struct Walker<'s> {
     /// The number of moves in each of its runs.
     moves: u32,
     /// The moves of the present run so far.
-    path: Vec<Deed>,
+    path: Vec<Step>,
     /// How many first moves it has passed.
     first_moves: u64,
     /// The states that it has not added to the counts yet.
@@ -176,16 +176,16 @@ impl Walker<'_> {
         // Each move before one step has a nanosecond of its own.
         let at = Time(next.0.saturating_sub(u64::from(left)));
         let kinds = &self.search.scope.kinds;
-        let deeds =
+        let steps =
             state.with(|world| (world.now < at).then(|| moves::before(world, at, next, kinds)));
-        for deed in deeds.into_iter().flatten() {
+        for step in steps.into_iter().flatten() {
             if self.path.is_empty() && !self.takes_first_move() {
                 continue;
             }
             let mut moved = state.clone();
-            self.path.push(deed.clone());
+            self.path.push(step.clone());
             let made = moved.with(|world| {
-                world.add(&deed);
+                world.add(&step);
                 world.run(at, |_| false)
             });
             made.map_err(Stop::Violated)?;

@@ -8,7 +8,7 @@ use crate::cluster::{self, Guests, World};
 use crate::rules::invariants::Invariants;
 use crate::scenario::run::invariants;
 use crate::schedule::plan::Plan;
-use crate::schedule::steps::Variants;
+use crate::schedule::variants::Variants;
 use crate::trace::observe::Checker;
 use crate::workload::clients::Clients;
 use crate::workload::program::Program;

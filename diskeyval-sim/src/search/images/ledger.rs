@@ -1,5 +1,6 @@
 //! Tracks what a node has recorded, and checks what it finds of that after a restart.
 
+use crate::trace::observe::Rule;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -162,7 +163,7 @@ impl Found {
         }
         let ballot =
             |image: &Image| (image.term, image.vote.clone()) == (self.term, self.vote.clone());
-        let rule = if legal.iter().any(ballot) { "S15" } else { "S3" };
+        let rule = if legal.iter().any(ballot) { Rule::S15 } else { Rule::S3 };
         let of = |image: &Image| {
             let vote = image.vote.as_ref().map_or("none".into(), ToString::to_string);
             format!("term {}, vote {vote}, a log up to {}", image.term, image.log.len())

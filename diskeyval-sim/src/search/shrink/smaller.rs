@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use crate::schedule::plan::{Plan, Rest, Setting};
+use crate::schedule::plan::{Habits, Plan, Rest, Setting};
 
 /// A search for the smallest plan that fails.
 #[derive(Clone, Debug)]
@@ -48,7 +48,8 @@ const PLAINER: &[fn(&mut Setting)] = &[
     |setting| setting.compact_every = Setting::plain(setting.nodes).compact_every,
     |setting| setting.disk = Setting::plain(setting.nodes).disk,
     |setting| setting.delay = Setting::plain(setting.nodes).delay,
-    |setting| setting.noise = 0,
+    |setting| setting.draw_noise(0),
+    |setting| setting.habits = Habits::default(),
 ];
 
 /// How often a fault is halved before the others have their turn.
@@ -112,12 +113,12 @@ impl Smaller {
         let mut plan = self.best.clone();
         match self.stage {
             Stage::Ending(end) => {
-                plan.deeds.retain(|deed| deed.at <= end);
+                plan.steps.retain(|step| step.at <= end);
                 plan.setting.hostile = whole_micros(end) + Duration::from_micros(1);
             }
             Stage::Fewer { part, from } => {
-                let to = (from + part).min(plan.deeds.len());
-                plan.deeds.drain(from.min(to)..to);
+                let to = (from + part).min(plan.steps.len());
+                plan.steps.drain(from.min(to)..to);
             }
             Stage::Plainer(respect) => {
                 if let Some(make_plainer) = PLAINER.get(respect) {
@@ -125,12 +126,11 @@ impl Smaller {
                 }
             }
             Stage::Sooner => {
-                let last = plan.deeds.last().map_or_default(|deed| deed.at);
+                let last = plan.steps.last().map_or_default(|step| step.at);
                 plan.setting.hostile = plan.setting.hostile.min(last + Duration::from_micros(1));
             }
             Stage::Halved { place, .. } => {
-                if let Some(lasting) =
-                    plan.deeds.get_mut(place).and_then(|deed| deed.what.lasting_mut())
+                if let Some(lasting) = plan.steps.get_mut(place).and_then(|step| step.lasting_mut())
                 {
                     let halved = (*lasting / 2).max(Duration::from_millis(1));
                     *lasting = whole_micros(halved).min(*lasting);
@@ -147,7 +147,7 @@ impl Smaller {
             Stage::Ending(_) => fewer(&self.best),
             Stage::Fewer { part, from } => {
                 let from = if failed { from } else { from + part };
-                if from < self.best.deeds.len() {
+                if from < self.best.steps.len() {
                     Stage::Fewer { part, from }
                 } else if part > 1 {
                     Stage::Fewer { part: part.div_ceil(2), from: 0 }
@@ -163,7 +163,7 @@ impl Smaller {
             Stage::Halved { place, times } if failed && times + 1 < HALVINGS => {
                 Stage::Halved { place, times: times + 1 }
             }
-            Stage::Halved { place, .. } if place + 1 < self.best.deeds.len() => {
+            Stage::Halved { place, .. } if place + 1 < self.best.steps.len() => {
                 Stage::Halved { place: place + 1, times: 0 }
             }
             Stage::Halved { .. } if core::mem::take(&mut self.changed) => fewer(&self.best),
@@ -173,7 +173,7 @@ impl Smaller {
 }
 
 fn fewer(plan: &Plan) -> Stage {
-    Stage::Fewer { part: plan.deeds.len().div_ceil(2).max(1), from: 0 }
+    Stage::Fewer { part: plan.steps.len().div_ceil(2).max(1), from: 0 }
 }
 
 /// Rounds a duration to microseconds, so that schedules stay readable.
@@ -187,7 +187,7 @@ mod tests {
     use crate::schedule::choice::Choices;
     use crate::schedule::draw::{Wishes, draw};
     use crate::schedule::faults::Fault;
-    use crate::schedule::plan::{Deed, What};
+    use crate::schedule::plan::{Step, What};
 
     #[test]
     fn shrinking_leaves_only_what_matters() {
@@ -195,22 +195,21 @@ mod tests {
             Wishes { faults: Some(vec![Fault::Crash, Fault::Freeze]), ..Wishes::default() };
         let plan = draw(&mut Choices::from_seed(4), &wishes);
         let long = Duration::from_millis(10);
-        let is_long =
-            |deed: &Deed| matches!(&deed.what, What::Disturb(what) if what.lasting > long);
+        let is_long = |step: &Step| matches!(&step.what, What::Fault(what) if what.lasting > long);
         assert!(
-            plan.deeds.len() > 100 && plan.deeds.iter().filter(|deed| is_long(deed)).count() > 5
+            plan.steps.len() > 100 && plan.steps.iter().filter(|step| is_long(step)).count() > 5
         );
         // It fails if at least two faults last for more than 10 ms.
         let mut smaller = Smaller::than(plan);
         let mut tried = 0;
         while let Some(plan) = smaller.next() {
-            let fails = plan.deeds.iter().filter(|deed| is_long(deed)).count() >= 2;
+            let fails = plan.steps.iter().filter(|step| is_long(step)).count() >= 2;
             smaller.judge(fails);
             tried += 1;
         }
         let best = smaller.best();
-        assert_eq!(best.deeds.len(), 2, "{best}");
-        assert!(best.deeds.iter().all(is_long), "{best}");
+        assert_eq!(best.steps.len(), 2, "{best}");
+        assert!(best.steps.iter().all(is_long), "{best}");
         let plain = Setting { hostile: best.setting.hostile, ..Setting::plain(best.setting.nodes) };
         let Setting { heartbeat, election_timeout, .. } = best.setting;
         assert_eq!(best.setting, Setting { heartbeat, election_timeout, ..plain });

@@ -10,6 +10,7 @@ use diskeyval_core::{BatchResult, Op, Read};
 
 use super::programs::{Shared, span};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
@@ -73,7 +74,7 @@ async fn drop_writes(handle: Handle, place: Place, mut choices: Choices<'static>
         if is_written && let Ok(found) = handle.get(&key).await {
             if found.as_deref() != Some(new.as_bytes()) {
                 book.borrow_mut().blame(
-                    "H8",
+                    Rule::H8,
                     format!(
                         "{place} has dropped a write, which then replaces its later one, {new}"
                     ),
@@ -106,9 +107,10 @@ async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             };
         }
         match handle.holder(&name).await {
-            Ok(Some(_)) => book
-                .borrow_mut()
-                .blame("H9", format!("{place} has dropped the lock {name}, and still holds it")),
+            Ok(Some(_)) => book.borrow_mut().blame(
+                Rule::H9,
+                format!("{place} has dropped the lock {name}, and still holds it"),
+            ),
             Ok(None) => book.borrow_mut().complete("dropped lock"),
             Err(_) => {}
         }
@@ -159,14 +161,14 @@ async fn cancel_holders(handle: Handle, place: Place, mut choices: Choices<'stat
         }
         if !revisions.is_sorted() {
             book.borrow_mut().blame(
-                "H8",
+                Rule::H8,
                 format!("{place} has dropped writes, which get the revisions {revisions:?}"),
             );
         }
         let is_late = matches!(handle.get_with(late, Read::Local).await, Ok(Some(_)));
         if is_late && handle.now() < expires_at && book.borrow().has_even_clocks {
             book.borrow_mut().blame(
-                "H8",
+                Rule::H8,
                 format!(
                     "{place} has dropped a write, which takes effect after its release of {name}"
                 ),

@@ -14,6 +14,7 @@ use diskeyval_core::{Error, Expiry, KeyRange, Op, Read};
 use super::Book;
 use super::dropping::interrupt;
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::tasks::{Place, Process};
 
 pub(super) type Shared = Rc<RefCell<Book>>;
@@ -111,7 +112,7 @@ async fn lose_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
         let changed = handle.set_with(key, value, lock.lease()).await;
         if changed.is_ok() && !lock.lease().wait_lost(NOTICED_WITHIN).await {
             book.borrow_mut()
-                .blame("H7", format!("{place} still holds a lock whose key has changed"));
+                .blame(Rule::H7, format!("{place} still holds a lock whose key has changed"));
         }
     }
 }
@@ -138,7 +139,7 @@ async fn meddle_with_locks(
             _ => ("sets a stray key", handle.set(format!("{QUEUE}{value}"), value).await.err()),
         };
         if error.is_none() {
-            book.borrow_mut().blame("H24", format!("{place} {what} in the queue of a lock"));
+            book.borrow_mut().blame(Rule::H24, format!("{place} {what} in the queue of a lock"));
         }
     }
 }
@@ -197,7 +198,7 @@ fn count_reader(place: Place, book: &Shared) -> impl Fn(Option<&[u8]>) -> u64 {
                 "a transaction of {place} sees the number {seen}, after {acknowledged} was \
                  acknowledged"
             );
-            book.borrow_mut().blame("H3", what);
+            book.borrow_mut().blame(Rule::H3, what);
         }
         seen
     }
@@ -220,7 +221,7 @@ async fn count_with_id(handle: &Handle, place: Place, book: &Shared) {
     let counted = handle.transaction(|keys| {
         if keys.get(&id)?.is_some() {
             book.borrow_mut()
-                .blame("H3", format!("a transaction of {place} runs again after its commit"));
+                .blame(Rule::H3, format!("a transaction of {place} runs again after its commit"));
         }
         let next = read(keys.get("count")?.as_deref()) + 1;
         ["count", &id]

@@ -18,15 +18,14 @@ use diskeyval_core::{Error, Expiry, IntoBytes, KeyRange, Refusal, Scan};
 use super::dropping::interrupt;
 use super::programs::{Shared, join, span};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::trace::sighting::{Reading, Seen, Sighting};
-use crate::workload::program::Wish;
+use crate::workload::ALLOWED;
+use crate::workload::program::Instruction;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
 pub(super) const ALL: &[&str] = &["seats", "tally", "append", "cursor"];
-
-/// The prefix of the keys that remote clients may use.
-pub(crate) const ALLOWED: &str = "app/";
 
 /// What all processes have been told.
 #[derive(Default)]
@@ -100,12 +99,12 @@ impl Caller {
         format!("v{}", self.book.borrow_mut().unique()).into()
     }
 
-    fn blame(&self, rule: &'static str, what: &str) {
+    fn blame(&self, rule: Rule, what: &str) {
         self.book.borrow_mut().blame(rule, format!("{} {what}", self.place));
     }
 
     fn cover(&self, name: &'static str) {
-        self.book.borrow_mut().reports.push(Wish::Covered(name));
+        self.book.borrow_mut().reports.push(Instruction::Covered(name));
     }
 
     /// Counts a round of a program, and a line of the coverage.
@@ -124,7 +123,7 @@ impl Caller {
             Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
         ) = error
         {
-            self.blame("H19", &format!("makes a valid call, and is told: {error}"));
+            self.blame(Rule::H19, &format!("makes a valid call, and is told: {error}"));
         }
     }
 
@@ -143,7 +142,7 @@ impl Caller {
         sighting.commit = commit.map(|commit| commit.revision);
         let book = &mut *self.book.borrow_mut();
         book.ranges.revision = book.ranges.revision.max(sighting.commit.unwrap_or(0));
-        book.reports.push(Wish::Sighted(self.place, Box::new(sighting)));
+        book.reports.push(Instruction::Sighted(self.place, Box::new(sighting)));
         Ok(commit)
     }
 }

@@ -10,6 +10,7 @@ use diskeyval_core::{Error, Read};
 use super::dropping::interrupt;
 use super::programs::{PAUSE, Shared, join, number, span};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
@@ -42,7 +43,7 @@ fn balance(value: Option<impl AsRef<[u8]>>) -> u64 {
 }
 
 /// Checks that no money has come or gone.
-fn check_sum(book: &Shared, rule: &'static str, who: &str, balances: &[u64]) {
+fn check_sum(book: &Shared, rule: Rule, who: &str, balances: &[u64]) {
     if balances.iter().sum::<u64>() != ACCOUNTS * OPENING_BALANCE {
         book.borrow_mut().blame(
             rule,
@@ -74,7 +75,7 @@ async fn transfer_once(handle: &Handle, who: &str, mut choices: Choices<'static>
     let body = |tx: &mut Transaction| {
         let balances = (from..from + ACCOUNTS).map(|account| tx.get(key(account)).map(balance));
         let balances = balances.collect::<Result<Vec<u64>, Error>>()?;
-        check_sum(book, "H10", who, &balances);
+        check_sum(book, Rule::H10, who, &balances);
         let Some(left) = balances[0].checked_sub(amount) else { return Ok(()) };
         for (account, balance) in [(from, left), (from + 1, balances[1] + amount)] {
             tx.set(key(account), format!("{balance} {}", book.borrow_mut().unique()));
@@ -111,13 +112,13 @@ async fn read_mirror(handle: Handle, place: Place, mut choices: Choices<'static>
             let balances: Vec<u64> = (0..ACCOUNTS)
                 .map(|account| balance(view.get(key(account)).ok().flatten()))
                 .collect();
-            check_sum(&book, "H10", &who, &balances);
+            check_sum(&book, Rule::H10, &who, &balances);
             let mut book = book.borrow_mut();
             earlier.push_back((now, book.accounts_changed));
             while let Some((_, revision)) = earlier.pop_front_if(|(at, _)| now.since(*at) > age) {
                 if view.revision() < revision && book.has_even_clocks {
                     book.blame(
-                        "H11",
+                        Rule::H11,
                         format!(
                             "{who} is {age:?} old, and lacks the revision {revision}, which is \
                              older"
@@ -147,7 +148,7 @@ async fn watch_accounts(handle: Handle, place: Place, book: Shared) {
             }
             if watcher.is_complete() {
                 let of = |account| balance(copy.get(key(account).as_bytes()).cloned().flatten());
-                check_sum(&book, "H10", &who, &(0..ACCOUNTS).map(of).collect::<Vec<_>>());
+                check_sum(&book, Rule::H10, &who, &(0..ACCOUNTS).map(of).collect::<Vec<_>>());
             }
         }
     }

@@ -11,6 +11,7 @@ use diskeyval_core::{Index, KeyRange, Op, Read, Update};
 use super::programs::{Shared, number, span};
 use super::redis_port::{Port, Reply};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
@@ -109,7 +110,7 @@ impl Client {
         self.book.borrow_mut().unique()
     }
 
-    fn blame(&self, rule: &'static str, what: &str) {
+    fn blame(&self, rule: Rule, what: &str) {
         self.book.borrow_mut().blame(rule, format!("at {}, {what}", self.place));
     }
 
@@ -124,7 +125,7 @@ impl Client {
             let [set, expires] = client.ask([&set, &format!("EXPIRE claim/{key} 36000")]).await?;
             if *accept(&set)? == Reply::Null || *accept(&expires)? != Reply::Number(1) {
                 let what = format!("`SET … {condition}` and `EXPIRE` get {set:?} and {expires:?}");
-                self.blame("H23", &what);
+                self.blame(Rule::H23, &what);
             }
         }
         self.book.borrow_mut().counted("claim", id);
@@ -139,7 +140,10 @@ impl Client {
             return None;
         };
         if values[0] != values[1] {
-            self.blame("H5", &format!("two keys that only change together are read as {values:?}"));
+            self.blame(
+                Rule::H5,
+                &format!("two keys that only change together are read as {values:?}"),
+            );
         }
         let next =
             if let Reply::Text(value) = &values[0] { number(value.as_bytes()) + 1 } else { 1 };
@@ -164,7 +168,7 @@ impl Client {
                     self.book.borrow_mut().counted("script", moves.unsigned_abs())
                 }
                 Some(_) => {
-                    self.blame("H6", "a value that scripts move between two keys is in both")
+                    self.blame(Rule::H6, "a value that scripts move between two keys is in both")
                 }
                 None => {}
             }
@@ -189,7 +193,7 @@ impl Client {
             self.handle.delete(watched.clone()).await.ok()?;
             let [.., done] = client.ask(["MULTI", &format!("GET {written}"), "EXEC"]).await?;
             if let Reply::Array(_) = accept(&done)? {
-                self.blame("H12", "`EXEC` succeeds after a watched key has come and gone");
+                self.blame(Rule::H12, "`EXEC` succeeds after a watched key has come and gone");
             }
         } else {
             let value = format!("w{}", self.unique());
@@ -201,7 +205,7 @@ impl Client {
                 let committed = self.handle.get_with(written, Read::Linearizable).await.ok()??;
                 if committed.value == value && changed.ok()?.revision < committed.revision {
                     self.blame(
-                        "H12",
+                        Rule::H12,
                         "a transaction commits after a watched key has come and gone",
                     );
                 }
@@ -229,7 +233,7 @@ impl Client {
         let [deleted] = editor.ask([&format!("DEL {key}")]).await?;
         accept(&done)?;
         if *accept(&found)? != Reply::Text(format!("<{}>", &value[1..])) {
-            self.blame("H17", "a value lacks one of the edits of its transaction");
+            self.blame(Rule::H17, "a value lacks one of the edits of its transaction");
         }
         accept(&deleted)?;
         let mut events = Vec::new();
@@ -239,7 +243,7 @@ impl Client {
             events.push(event.clone());
         }
         if events != ["set", "append", "setrange", "del"] {
-            self.blame("H15", &format!("four commands report the events {events:?}"));
+            self.blame(Rule::H15, &format!("four commands report the events {events:?}"));
         }
         self.book.borrow_mut().complete("edit");
         Some(())
@@ -256,7 +260,7 @@ impl Client {
         self.port.slow_scripts(0);
         let [.., done] = replies?;
         if matches!(accept(&done)?, Reply::Array(replies) if replies.iter().any(Reply::is_error)) {
-            self.blame("H13", &format!("a slow machine tears a transaction: {done:?}"));
+            self.blame(Rule::H13, &format!("a slow machine tears a transaction: {done:?}"));
         }
         self.book.borrow_mut().complete("slow script");
         Some(())
@@ -285,7 +289,7 @@ impl Client {
         };
         if left.abs_diff(before) > passed.as_secs() {
             self.blame(
-                "H14",
+                Rule::H14,
                 &format!("a key of {before} s has {left} s left after the clock was set"),
             );
         }
@@ -377,7 +381,7 @@ impl Client {
                         update.previous.as_ref().map_or(Reply::Null, |found| text(&found.value));
                     if update.revision < last[place] || command == "GETSET" && reply != previous {
                         self.blame(
-                            "H18",
+                            Rule::H18,
                             &format!("the update to {value} is out of order: {reply:?}"),
                         );
                     }
@@ -385,7 +389,7 @@ impl Client {
                 }
                 (_, found) => {
                     self.blame(
-                        "H18",
+                        Rule::H18,
                         &format!(
                             "`{command}` of {value} gets {reply:?}, and has {} updates",
                             found.len()
@@ -422,7 +426,7 @@ impl Client {
             counted == Reply::Array(vec![channel, Reply::Number(count.cast_signed())])
         };
         if !counted.is_error() && !(1..=joined).any(fits) {
-            self.blame("H25", &format!("1 to {joined} subscribers are counted as {counted:?}"));
+            self.blame(Rule::H25, &format!("1 to {joined} subscribers are counted as {counted:?}"));
         }
         Some(())
     }
@@ -434,7 +438,7 @@ impl Client {
             let mut applied = Index::default();
             while !client.is_closed() {
                 if looks == LOOKS {
-                    self.blame("H16", "a client stays connected to a node without a majority");
+                    self.blame(Rule::H16, "a client stays connected to a node without a majority");
                 }
                 self.handle.sleep(LOOK_EVERY).await;
                 let Ok(status) = self.handle.status().await else { return };

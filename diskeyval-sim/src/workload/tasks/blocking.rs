@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex};
 use tokio::runtime::Builder;
 
 use crate::workload::caught;
+use crate::workload::libraries::{self, Sources};
 
 thread_local!(static IS_THIS_THREAD: Cell<bool> = const { Cell::new(false) });
 
@@ -22,7 +23,7 @@ pub(super) fn is_this_thread() -> bool {
 
 pub(super) struct BlockingThread {
     is_waiting: Arc<AtomicBool>,
-    begin: Sender<()>,
+    begin: Sender<Option<Sources>>,
     /// With the message of a panic.
     ended: Receiver<Option<String>>,
 }
@@ -41,7 +42,7 @@ impl BlockingThread {
         builder.on_thread_start(move || {
             IS_THIS_THREAD.set(true);
             caught::adopt_thread();
-            _ = may_begin.lock().map(|may_begin| may_begin.recv());
+            libraries::adopt(may_begin.lock().ok().and_then(|may_begin| may_begin.recv().ok()?));
         });
         builder.on_thread_stop(move || _ = end.send(caught::swallowed()));
         BlockingThread { is_waiting, begin, ended }
@@ -54,11 +55,11 @@ impl BlockingThread {
     /// Runs the closures that wait. Returns `false` if they take longer than this, in real time.
     pub(super) fn run(&self, limit: Duration) -> bool {
         self.is_waiting.store(false, Ordering::Relaxed);
-        _ = self.begin.send(());
-        self.ended
-            .recv_timeout(limit)
-            .map(|panic| panic.into_iter().for_each(caught::report))
-            .is_ok()
+        _ = self.begin.send(libraries::fork());
+        let simulated = libraries::adopt(None);
+        let ended = self.ended.recv_timeout(limit);
+        libraries::adopt(simulated);
+        ended.map(|panic| panic.into_iter().for_each(caught::report)).is_ok()
     }
 }
 

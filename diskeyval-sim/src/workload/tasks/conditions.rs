@@ -63,7 +63,7 @@ impl Conditions {
         self.slow_tasks.filter(|(end, _)| now < *end).map_or_default(|(_, delay)| delay)
     }
 
-    pub(super) fn time_of_day(&self, place: Place, now: Time) -> Duration {
+    pub(crate) fn time_of_day(&self, place: Place, now: Time) -> Duration {
         let ahead = self
             .wrong_times
             .get(&place)

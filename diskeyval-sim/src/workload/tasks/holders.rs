@@ -13,7 +13,7 @@ use diskeyval_host::simulation::Context;
 use diskeyval_proto::inspect::operation::{Effect, Operation, operations};
 
 use super::Place;
-use crate::trace::observe::Violation;
+use crate::trace::observe::{Rule, Violation};
 
 /// The locks of all processes.
 #[derive(Default)]
@@ -41,7 +41,7 @@ impl Holders {
             let what = format!(
                 "{place} ends a lease as it stops, although it was promised for {left:.1?} more"
             );
-            self.violation.get_or_insert(Violation::new("H1", what));
+            self.violation.get_or_insert(Violation::new(Rule::H1, what));
         }
         if let Request::Batch(batch) = request {
             let is_entry = |op: &Operation| {
@@ -83,7 +83,7 @@ impl Holders {
                         "{place} holds the lock {name}, which was promised to {other} for \
                          {left:.1?} more"
                     );
-                    self.violation.get_or_insert(Violation::new("H1", what));
+                    self.violation.get_or_insert(Violation::new(Rule::H1, what));
                 }
             }
             let until = former.get(&key).copied().unwrap_or_default().max(now + remaining);

@@ -17,7 +17,8 @@ use super::runtime::Runtime;
 use super::task::Running;
 use super::{Executor, Place, RESTART_DELAY, Remains, Role, Task, is_write};
 use crate::trace::observe::Time;
-use crate::workload::program::{Hands, Wish};
+use crate::workload::libraries::{self, Clocks};
+use crate::workload::program::{Hands, Instruction};
 use crate::workload::story::failed_call;
 
 /// The longest time limit of a watch, and of all requests of the built-in programs. A run expects
@@ -47,6 +48,8 @@ pub(crate) struct Process {
     /// Made when the process first runs.
     tokio: Option<Runtime>,
     has_run: bool,
+    /// What `Instant` shows to libraries. Unlike the clock of the process, it never steps back.
+    monotonic: Duration,
     /// For when the last timer was set, by the clock of the process, and when it fires.
     wakes_at: Option<(Instant, Time)>,
     /// It goes on at once, or as soon as it is no longer paused.
@@ -72,6 +75,7 @@ impl Process {
             is_ended_by_library: false,
             tokio: None,
             has_run: false,
+            monotonic: Duration::ZERO,
             wakes_at: None,
             is_scheduled: false,
             calls: BTreeMap::new(),
@@ -119,8 +123,10 @@ impl Process {
         let waits_for_node = self.has(Role::Library);
         let delay = if waits_for_node { LONGEST_HANDOVER } else { RESTART_DELAY };
         (self.has_run, self.services, self.busy_until) = (false, 0, hands.now + delay);
-        hands.wishes.push(Wish::Narrate(self.place, "returned from its function".into()));
-        hands.wishes.push(Wish::Exit { place: self.place, waits_for_node });
+        hands
+            .instructions
+            .push(Instruction::Narrate(self.place, "returned from its function".into()));
+        hands.instructions.push(Instruction::Exit { place: self.place, waits_for_node });
     }
 
     fn start_ending(&mut self) {
@@ -166,13 +172,16 @@ impl Process {
     fn prepare(&mut self, hands: &Hands<'_, '_>) {
         let Hands { conditions, now, .. } = *hands;
         let mut system = self.context.system();
+        system.time_of_day = conditions.time_of_day(self.place, now);
+        self.monotonic = self.monotonic.max(Duration::from_nanos(self.handle.now().as_nanos()));
+        libraries::set_clocks(Clocks { monotonic: self.monotonic, date: system.time_of_day });
         if !core::mem::replace(&mut self.has_run, true) {
             system.random = u128::from(conditions.seed) << 64
                 ^ u128::from(self.place.number()) << 48
                 ^ u128::from(now.0);
             self.tokio = Runtime::new(self.handle.now(), system.random());
         }
-        system.time_of_day = conditions.time_of_day(self.place, now);
+
         system.rare.clear();
         system
             .rare
@@ -302,7 +311,7 @@ impl Process {
         for (ticket, (call, is_awaited)) in &mut self.calls {
             if *is_awaited && call.is_dropped() {
                 *is_awaited = false;
-                hands.wishes.push(Wish::Dropped(place, *ticket));
+                hands.instructions.push(Instruction::Dropped(place, *ticket));
             }
         }
         for (key, read, found) in self.context.local_reads() {
@@ -312,20 +321,18 @@ impl Process {
                 log.borrow_mut().asked(hands.now, place, ticket, &request);
                 log.borrow_mut().answered(hands.now, ticket, &answer);
             }
-            hands.wishes.push(Wish::HasRead { place, ticket, request, answer });
+            hands.instructions.push(Instruction::HasRead { place, ticket, request, answer });
         }
         let calls = self.context.new_calls(|request, budget, is_awaited| {
             self.admit(hands, request, budget, is_awaited)
         });
         calls.into_iter().for_each(|call| self.report_call(hands, call));
         if self.executor.is_of_user {
-            hands.wishes.extend(
-                self.context
-                    .system()
-                    .rare_outcomes
-                    .drain(..)
-                    .map(|what| Wish::Narrate(place, what)),
-            );
+            let mut system = self.context.system();
+            let outcomes = system.rare_outcomes.drain(..);
+            hands.instructions.extend(outcomes.map(|what| Instruction::Narrate(place, what)));
+            let invalid = system.invalid_call.take().map(|why| Answer::Read(Err(why.into())));
+            hands.instructions.extend(invalid.map(Instruction::Count));
         }
     }
 
@@ -340,7 +347,7 @@ impl Process {
             *budget = LONGEST.min(*budget);
         }
         if let (Place::Node(node), Request::Stop) = (self.place, request) {
-            hands.wishes.push(Wish::Stop {
+            hands.instructions.push(Instruction::Stop {
                 node,
                 by_main: self.is_supervised() && !self.is_ended_by_library,
             });
@@ -357,7 +364,7 @@ impl Process {
         {
             Some(Failure::Before(error)) => {
                 system.rare_outcomes.push(failed_call(request, &error));
-                hands.wishes.push(Wish::Count(Answer::Written(Err(error.clone()))));
+                hands.instructions.push(Instruction::Count(Answer::Written(Err(error.clone()))));
                 return Admission::Fail(error);
             }
             Some(Failure::After(doubt)) => _ = system.doubts.insert(ticket, doubt),
@@ -381,9 +388,14 @@ impl Process {
         }
         self.executor.holders.borrow_mut().see_request(place, &self.context, &request);
         let (is_write, is_dropped) = (is_write(&request), call.is_dropped());
-        hands.wishes.push(Wish::HasSent { place, ticket, request, budget: call.budget });
+        hands.instructions.push(Instruction::HasSent {
+            place,
+            ticket,
+            request,
+            budget: call.budget,
+        });
         if is_write && is_dropped {
-            hands.wishes.push(Wish::Dropped(place, ticket));
+            hands.instructions.push(Instruction::Dropped(place, ticket));
         }
         self.calls.insert(ticket, (call, is_write && !is_dropped));
     }
@@ -396,7 +408,7 @@ impl Process {
         let steps = held
             .map(|(_, (ttl, steps))| (core::mem::replace(steps, steps.saturating_add(1)), *ttl));
         if let Some((step, ttl)) = steps.min().filter(|_| hands.has_aims) {
-            hands.wishes.push(Wish::Holds { place: self.place, ttl, step });
+            hands.instructions.push(Instruction::Holds { place: self.place, ttl, step });
         }
     }
 

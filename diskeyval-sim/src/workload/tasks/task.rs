@@ -4,7 +4,7 @@ use core::any::Any;
 use core::pin::Pin;
 use core::task::{Context, Poll, Waker};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Wake;
 
 use super::blocking;
@@ -43,7 +43,7 @@ impl Running {
         let flag = Flag {
             of_task: true.into(),
             of_process,
-            home: this_thread(),
+            home: AtomicUsize::default(),
             is_from_outside: false.into(),
         };
         Running { task, flag: Arc::new(flag) }
@@ -66,6 +66,8 @@ impl Running {
 
     pub(super) fn poll(&mut self) -> Poll<()> {
         self.flag.of_task.store(false, Ordering::Relaxed);
+        // The test itself is made before the thread of its run.
+        self.flag.home.store(this_thread(), Ordering::Relaxed);
         self.task.future.as_mut().poll(&mut Context::from_waker(&Waker::from(self.flag.clone())))
     }
 }
@@ -81,13 +83,13 @@ struct Flag {
     of_task: AtomicBool,
     of_process: Arc<AtomicBool>,
     /// The thread of the run, and whether another one has woken the task.
-    home: usize,
+    home: AtomicUsize,
     is_from_outside: AtomicBool,
 }
 
 impl Wake for Flag {
     fn wake(self: Arc<Self>) {
-        if this_thread() != self.home && !blocking::is_this_thread() {
+        if this_thread() != self.home.load(Ordering::Relaxed) && !blocking::is_this_thread() {
             self.is_from_outside.store(true, Ordering::Relaxed);
         }
         self.of_task.store(true, Ordering::Release);

@@ -6,7 +6,7 @@ use diskeyval_core::record::Note;
 use diskeyval_proto::internal::{SmallMap, SmallSet, SmallSort};
 
 use super::incidents::{Cause, Incident, covers_most};
-use super::join::{Fate, Joined, Passage};
+use super::join::{Delivery, Joined, Passage};
 use super::micros;
 
 /// A sign of a fault between two nodes.
@@ -74,18 +74,18 @@ fn late_messages(joined: &Joined) -> Vec<Sign> {
     for Passage { from, to, message, sent, fate } in joined.passages.iter().rev() {
         let nodes = [*from, *to];
         let until = match fate {
-            Fate::Arrived(at) => {
+            Delivery::Arrived(at) => {
                 next.insert(nodes, *at);
                 *at
             }
             // Of two connections at once, one is closed.
-            Fate::Missing(_)
+            Delivery::Missing(_)
                 if ["hello", "welcome", "confirm", "goodbye"].contains(&message.kind()) =>
             {
                 continue;
             }
-            Fate::Missing(until) => next.get(&nodes).map_or(*until, |next| *next.min(until)),
-            Fate::Unknown => continue,
+            Delivery::Missing(until) => next.get(&nodes).map_or(*until, |next| *next.min(until)),
+            Delivery::Unknown => continue,
         };
         if until - sent >= joined.election_timeout / 2 {
             signs.push(Sign { from: *sent, to: until, nodes, is_link: false });
@@ -164,7 +164,7 @@ fn describe(joined: &Joined, node: usize, signs: &[Sign]) -> Option<Incident> {
                 |at| within.is_some_and(|(first, last)| first <= passage.sent && at <= last);
             nodes[end] == node
                 && others.contains(&nodes[1 - end])
-                && matches!(passage.fate, Fate::Arrived(at) if is_within(at))
+                && matches!(passage.fate, Delivery::Arrived(at) if is_within(at))
         };
         missed().all(|sign| sign.nodes[end] != node) && joined.passages.iter().any(passed)
     };

@@ -55,11 +55,11 @@ pub(super) struct Passage {
     pub(super) to: usize,
     pub(super) message: Message,
     pub(super) sent: i64,
-    pub(super) fate: Fate,
+    pub(super) fate: Delivery,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum Delivery {
     Arrived(i64),
     /// Its receiver would have recorded it up to this time.
     Missing(i64),
@@ -309,14 +309,14 @@ fn passages(runs: &[Run], ends: &[Vec<OtherEnd>], patience: i64) -> Vec<Passage>
             let Note::Sent(message) = note else { continue };
             let (from, to, sent) = (run.node, run.peer(message), *sent);
             let fate = match end {
-                OtherEnd::At((run, place)) => Fate::Arrived(runs[*run].notes[*place].0),
-                OtherEnd::Unclear => Fate::Unknown,
+                OtherEnd::At((run, place)) => Delivery::Arrived(runs[*run].notes[*place].0),
+                OtherEnd::Unclear => Delivery::Unknown,
                 OtherEnd::None => {
                     let mut periods =
                         runs.iter().filter(|run| run.node == to).flat_map(|run| &run.detailed);
                     let covering =
                         periods.find(|(from, until)| *from <= sent && sent + patience <= *until);
-                    covering.map_or(Fate::Unknown, |(_, until)| Fate::Missing(*until))
+                    covering.map_or(Delivery::Unknown, |(_, until)| Delivery::Missing(*until))
                 }
             };
             passages.push(Passage { from, to, message: *message, sent, fate });

@@ -7,7 +7,7 @@ use diskeyval_core::record::Note as Recorded;
 use diskeyval_proto::internal::SmallSort;
 
 use super::incidents::{Cause, Incident};
-use super::join::{Fate, Passage, Run};
+use super::join::{Delivery, Passage, Run};
 use super::tables::{Table, seconds, short, what};
 use super::{Timeline, micros, span};
 use crate::notes::{Note, What};
@@ -245,10 +245,10 @@ fn of_passage(word: u64, Passage { from, to, message, sent, fate }: &Passage) ->
     let (kind, routine, text) = (message.kind(), message.is_routine(), message.to_string());
     let send = (*sent, What::Send { word, from: *from, to: *to, kind, routine, text });
     match fate {
-        Fate::Arrived(at) => vec![send, (*at.max(sent), What::Arrive { word })],
-        Fate::Missing(_) => vec![send, (*sent, What::Lose { word })],
+        Delivery::Arrived(at) => vec![send, (*at.max(sent), What::Arrive { word })],
+        Delivery::Missing(_) => vec![send, (*sent, What::Lose { word })],
         // An arrow to the end of the picture would say that it never arrived.
-        Fate::Unknown => vec![(
+        Delivery::Unknown => vec![(
             *sent,
             What::Event {
                 node: *from,

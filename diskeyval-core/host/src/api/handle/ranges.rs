@@ -45,7 +45,7 @@ impl Handle {
     }
 
     pub(crate) async fn read_page(&self, scan: Scan, read: Read) -> Result<Page, Error> {
-        yield_on_error(check_order(scan.range())).await?;
+        yield_on_error(self.check_order(scan.range())).await?;
         match scan.view() {
             _ if self.is_client() => {
                 let scan = Box::new(scan);
@@ -80,7 +80,7 @@ impl Handle {
     /// Reports every update of a range of keys, from now on or from a position.
     pub async fn watch(&self, watch: impl Into<Watch>) -> Result<Watcher, Error> {
         let watch = watch.into();
-        yield_on_error(check_order(watch.range())).await?;
+        yield_on_error(self.check_order(watch.range())).await?;
         let view = self.ask(watch.first_request(), answered!(Viewed)).await?;
         Ok(Watcher::new(WatchState::new(watch, view), self))
     }
@@ -105,8 +105,10 @@ impl Handle {
     pub(crate) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
         self.ask(Request::Backup { read }, answered!(Backup))
     }
-}
 
-fn check_order(range: &KeyRange) -> Result<(), Refusal> {
-    (!range.is_reversed()).ok_or(Refusal::ReversedRange)
+    fn check_order(&self, range: &KeyRange) -> Result<(), Refusal> {
+        (!range.is_reversed())
+            .ok_or(Refusal::ReversedRange)
+            .inspect_err(|why| self.note_invalid(why))
+    }
 }

@@ -29,6 +29,15 @@ impl Handle {
         UNIX_EPOCH + clock::since_1970()
     }
 
+    /// Tells a simulation of a call that is refused before the driver sees it.
+    #[cfg_attr(not(feature = "inspect"), expect(unused_variables))]
+    pub(super) fn note_invalid(&self, why: &diskeyval_proto::Refusal) {
+        #[cfg(feature = "inspect")]
+        if let Some(mut system) = self.shared.simulated() {
+            system.invalid_call = Some(why.clone());
+        }
+    }
+
     /// Returns 128 random bits.
     ///
     /// # Panics

@@ -301,7 +301,7 @@ impl Handle {
         let mut trips = trips::Trips::default();
         let mut state = reader.read(self, BTreeSet::new, end).await?;
         loop {
-            let attempt = attempt(state, self.expiry, &mut body)?;
+            let attempt = attempt(self, state, &mut body)?;
             match attempt {
                 Attempt::Done(value) => return Ok((value, 0)),
                 Attempt::Fetch(known, missing) => {
@@ -373,7 +373,8 @@ impl Handle {
         }
         let after = state.after(&footprint);
         let blind = footprint.blind_operations(self.expiry);
-        let operations = footprint.into_operations(&blind)?;
+        let operations =
+            footprint.into_operations(&blind).inspect_err(|why| self.note_invalid(why))?;
         let first_blind = operations.len() - blind.len();
         let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
         let result = with_lease(written)?;
@@ -393,8 +394,8 @@ impl Handle {
 
 /// Calls the function once. If it has missed a key, its result does not count.
 fn attempt<T, E: From<Error>>(
+    handle: &Handle,
     state: State,
-    expiry: Option<Expiry>,
     body: &mut impl FnMut(&mut Transaction) -> Result<T, E>,
 ) -> Result<Attempt<T>, E> {
     let mut transaction = Transaction {
@@ -402,10 +403,18 @@ fn attempt<T, E: From<Error>>(
         footprint: Footprint::default(),
         missing: Missing::default(),
         mistake: None,
-        expiry,
+        expiry: handle.expiry,
     };
     let result = body(&mut transaction);
     let Transaction { state, footprint, missing, mistake, .. } = transaction;
+    // The size of a range depends on the store, and a run on a state that is not final proves nothing.
+    if let Some(why) = &mistake
+        && !matches!(why, Refusal::TooLarge { .. })
+        && !state.is_tentative()
+        && missing.is_empty()
+    {
+        handle.note_invalid(why);
+    }
     match (result, mistake) {
         (Ok(value), None)
             if footprint.has_changes() && missing.is_empty() && state.can_check(&footprint) =>

@@ -2,7 +2,7 @@
 
 use crate::config::Settings;
 use crate::engine::Engine;
-use crate::inspect::{Belief, Burden, Members, Told, Vitals, seats};
+use crate::inspect::{Belief, Burden, Members, Notice, Vitals, seats};
 use crate::prng::{Prng, Seed};
 use crate::requests::Route;
 use crate::store::Record;
@@ -146,9 +146,9 @@ impl Engine {
 
     /// Returns what this node has reported to its linked followers about the commit index, if it
     /// leads and has not stopped.
-    pub fn told(&self) -> impl Iterator<Item = Told<'_>> {
+    pub fn told(&self) -> impl Iterator<Item = Notice<'_>> {
         let told = self.raft.sent_commits().filter(|_| !self.is_over());
-        told.map(|(peer, commit, known)| Told { peer, commit, known })
+        told.map(|(peer, commit, known)| Notice { peer, commit, known })
     }
 
     /// Returns the followers of this leader that could take more entries: the last one that each

@@ -7,7 +7,7 @@ use std::time::Duration;
 use diskeyval_core::Outcome;
 
 use crate::conformance::cluster::{BUDGET, Certificates, Cluster, Plan};
-use crate::conformance::words::{Ask, Found, Told, Trouble};
+use crate::conformance::words::{Ask, Found, Reply, Trouble};
 
 pub(super) fn every_node_serves(certificates: Certificates<'_>) {
     let cluster = Cluster::start(certificates, &Plan::in_memory(3));
@@ -17,10 +17,10 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
         let node = cluster.node(which);
         let revision = cluster.set(which, &key, "first");
         let own = node.ask(Ask::GetLocal { key: key.clone() }, BUDGET);
-        assert_eq!(own, Ok(Told::Read(Ok(Some(Found { value: "first".into(), revision })))));
+        assert_eq!(own, Ok(Reply::Read(Ok(Some(Found { value: "first".into(), revision })))));
 
         let write = |ask| match node.ask(ask, BUDGET) {
-            Ok(Told::Written(Ok(outcome))) => outcome,
+            Ok(Reply::Written(Ok(outcome))) => outcome,
             other => panic!("a write is answered by {other:?}"),
         };
         let absent = write(Ask::SetIfAbsent { key: key.clone(), value: "second".into() });
@@ -34,7 +34,7 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
             assert_eq!(cluster.value(reader, &key).as_deref(), Some("fourth"));
         }
         let lease = node.ask(Ask::GetByLease { key: key.clone() }, BUDGET);
-        assert_matches!(&lease, Ok(Told::Read(Ok(Some(found)))) if found.value == "fourth");
+        assert_matches!(&lease, Ok(Reply::Read(Ok(Some(found)))) if found.value == "fourth");
         assert_matches!(
             write(Ask::Delete { key: key.clone() }),
             Outcome::Deleted { found: true, .. }
@@ -46,13 +46,13 @@ pub(super) fn every_node_serves(certificates: Certificates<'_>) {
         assert_eq!(cluster.value((which + 1) % 3, &key), None);
         // A node in memory writes no snapshot: the log is compacted at once.
         let snapshot = node.ask(Ask::Snapshot, BUDGET);
-        assert_matches!(snapshot, Ok(Told::Snapshot(Ok(_))));
+        assert_matches!(snapshot, Ok(Reply::Snapshot(Ok(_))));
     }
     for asked in 0..3 {
         let to = (asked + 1) % 3;
         let ask = Ask::Transfer { to: Some(format!("node-{to}")) };
         let moved = cluster.node(asked).ask(ask, Duration::from_secs(30));
-        assert_eq!(moved, Ok(Told::Transferred(Ok(()))));
+        assert_eq!(moved, Ok(Reply::Transferred(Ok(()))));
     }
     cluster.serves("still");
     cluster.wait_until_equal();
@@ -102,7 +102,7 @@ pub(super) fn large_values(certificates: Certificates<'_>) {
         }
         let ask = Ask::Set { key: "too large".into(), value: "x".repeat(limit + 1) };
         let refused = cluster.node(which).ask(ask, BUDGET);
-        assert_matches!(refused, Ok(Told::Written(Err(Trouble::Refused(_)))));
+        assert_matches!(refused, Ok(Reply::Written(Err(Trouble::Refused(_)))));
     }
     cluster.wait_until_equal();
 }
@@ -119,17 +119,17 @@ pub(super) fn a_quorum_is_lost(certificates: Certificates<'_>) {
     let node = cluster.node(leader);
     let short = Duration::from_millis(300);
     let write = node.ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
-    assert_matches!(write, Ok(Told::Written(Err(_))));
+    assert_matches!(write, Ok(Reply::Written(Err(_))));
     let read = node.ask(Ask::Get { key: "before".into() }, short);
-    assert_matches!(read, Ok(Told::Read(Err(Trouble::Refused(_)))));
+    assert_matches!(read, Ok(Reply::Read(Err(Trouble::Refused(_)))));
     let local = node.ask(Ask::GetLocal { key: "before".into() }, short);
-    assert_matches!(&local, Ok(Told::Read(Ok(Some(found)))) if found.value == "1");
+    assert_matches!(&local, Ok(Reply::Read(Ok(Some(found)))) if found.value == "1");
     for &other in &others {
         cluster.run(other);
     }
     cluster.serves("after");
     assert_eq!(cluster.value(others[0], "before").as_deref(), Some("1"));
-    if matches!(write, Ok(Told::Written(Err(Trouble::Refused(_))))) {
+    if matches!(write, Ok(Reply::Written(Err(Trouble::Refused(_))))) {
         assert_eq!(cluster.value(leader, "alone"), None, "it was refused");
     }
 }

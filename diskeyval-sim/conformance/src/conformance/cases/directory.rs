@@ -10,7 +10,7 @@ use diskeyval_core::FileName;
 use crate::conformance::cluster::{BUDGET, Certificates, Cluster, Plan, until};
 use crate::conformance::damage::damage_a_flush;
 use crate::conformance::remote::Remote;
-use crate::conformance::words::{Ask, Told, Trouble};
+use crate::conformance::words::{Ask, Reply, Trouble};
 
 pub(super) fn a_directory_is_held(certificates: Certificates<'_>) {
     let cluster = Cluster::start(certificates, &Plan::on_disk(1));
@@ -39,8 +39,8 @@ pub(super) fn another_nodes_directory(certificates: Certificates<'_>) {
         until("it serves nobody, for good", || {
             let ask = Ask::Set { key: "k".into(), value: "v".into() };
             match cluster.node(0).ask(ask, BUDGET) {
-                Ok(Told::Written(Ok(_))) => panic!("it serves"),
-                Ok(Told::Written(Err(Trouble::Refused(why)))) => {
+                Ok(Reply::Written(Ok(_))) => panic!("it serves"),
+                Ok(Reply::Written(Err(Trouble::Refused(why)))) => {
                     why.contains("halted") || why.contains("stopped")
                 }
                 _ => false,

@@ -9,7 +9,7 @@ use diskeyval_core::{Config, FileName};
 
 use crate::conformance::cluster::{BUDGET, Certificates, Cluster, Plan, until};
 use crate::conformance::load::{Load, Reins};
-use crate::conformance::words::{Ask, Told};
+use crate::conformance::words::{Ask, Reply};
 
 pub(super) fn killed_all_at_once(certificates: Certificates<'_>) {
     let cluster = Cluster::start(certificates, &Plan::on_disk(3));
@@ -123,7 +123,7 @@ pub(super) fn files_come_and_go(certificates: Certificates<'_>) {
             snapshots > 0 && all < (WRITES * SIZE) as u64 / 2
         });
         let snapshot = cluster.node(which).ask(Ask::Snapshot, BUDGET * 4);
-        assert_matches!(snapshot, Ok(Told::Snapshot(Ok(_))));
+        assert_matches!(snapshot, Ok(Reply::Snapshot(Ok(_))));
     }
     let view = cluster.view(0);
     cluster.restart_all(Cluster::kill);

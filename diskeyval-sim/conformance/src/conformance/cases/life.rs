@@ -11,7 +11,7 @@ use crate::conformance::cluster::{
 };
 use crate::conformance::load::{Load, Reins};
 use crate::conformance::remote;
-use crate::conformance::words::{Ask, Told};
+use crate::conformance::words::{Ask, Reply};
 use crate::processes::release;
 
 pub(super) fn one_alone(certificates: Certificates<'_>) {
@@ -106,8 +106,8 @@ pub(super) fn members_come_and_go(certificates: Certificates<'_>) {
     let change = |which: usize, change: MemberChange| {
         until("the members change", || {
             match cluster.node(which).ask(Ask::Change { change: change.clone() }, BUDGET) {
-                Ok(Told::MembersChanged(Ok(_))) => true,
-                Ok(Told::MembersChanged(Err(_))) => false,
+                Ok(Reply::MembersChanged(Ok(_))) => true,
+                Ok(Reply::MembersChanged(Err(_))) => false,
                 other => panic!("a change of the members is answered by {other:?}"),
             }
         });

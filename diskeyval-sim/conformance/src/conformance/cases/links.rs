@@ -9,7 +9,7 @@ use diskeyval_core::{Config, DialError};
 use crate::conformance::LONG_TIMEOUT;
 use crate::conformance::cluster::{Certificates, Cluster, Plan, member, until};
 use crate::conformance::load::{Load, Reins};
-use crate::conformance::words::{Ask, Told, Trouble};
+use crate::conformance::words::{Ask, Reply, Trouble};
 use crate::processes::Passage;
 
 pub(super) fn torn_at_every_byte(certificates: Certificates<'_>) {
@@ -94,7 +94,7 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
     let short = Duration::from_millis(500);
     let alone =
         cluster.node(former).ask(Ask::Set { key: "alone".into(), value: "1".into() }, short);
-    assert_matches!(alone, Ok(Told::Written(Err(_))));
+    assert_matches!(alone, Ok(Reply::Written(Err(_))));
     cluster.leader_of(&others);
     let revision = cluster.set(others[0], "meanwhile", "1");
     // It has noticed that it has no majority, and answers no read that may be stale.
@@ -102,7 +102,7 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
         cluster.status(former)["leader"] != format!("node-{former}")
     });
     let read = cluster.node(former).ask(Ask::Get { key: "meanwhile".into() }, short);
-    assert_matches!(read, Ok(Told::Read(Err(Trouble::Refused(_)))));
+    assert_matches!(read, Ok(Reply::Read(Err(Trouble::Refused(_)))));
     until("the others see that the link is down", || {
         others.iter().all(|&other| {
             member(&cluster.status(other), former).is_some_and(|former| former["linked"] == false)
@@ -112,7 +112,7 @@ fn is_replaced_and_comes_back(cluster: &Cluster, passage: Passage) {
     cluster.wait_until_seated();
     let found = cluster.get(former, "meanwhile").expect("it was acknowledged");
     assert_eq!(found.revision, revision);
-    if matches!(alone, Ok(Told::Written(Err(Trouble::Refused(_))))) {
+    if matches!(alone, Ok(Reply::Written(Err(Trouble::Refused(_))))) {
         assert_eq!(cluster.value(others[0], "alone"), None, "it was refused");
     }
     cluster.serves("after");

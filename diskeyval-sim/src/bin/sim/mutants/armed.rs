@@ -10,7 +10,7 @@ use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
 use super::disk::By;
 use super::hints::{Case, Hints, kept_plan};
-use super::search::{Fate, Killed, Search, Space};
+use super::search::{Killed, Search, SearchResult, Space};
 use crate::args::MutantsArgs;
 use crate::exit::{Failure, VIOLATED, say};
 use crate::hunt::jobs;
@@ -92,8 +92,8 @@ fn kill_all(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> 
         };
         let search = search(mutant, args);
         let killed = match search.through(spaces)? {
-            Fate::Killed(killed) => killed,
-            Fate::Survives(hits) => {
+            SearchResult::Killed(killed) => killed,
+            SearchResult::Survives(hits) => {
                 match hits {
                     0 => say(format_args!("{name:<30} SURVIVES: it never came to act")),
                     _ => say(format_args!("{name:<30} SURVIVES, although {hits} times wrong")),
@@ -168,9 +168,12 @@ fn table(chosen: &[Mutant], args: &MutantsArgs) -> Result<ExitCode, Failure> {
         let mut search = search(mutant, args);
         let mut cells = [const { None }; 2];
         for cell in &mut cells {
-            let fate = search.through(vec![Space::Seeds(args.seeds.range())])?;
-            let Fate::Killed(Killed { case: Case::Seed(seed), rule: Cow::Borrowed(rule), .. }) =
-                fate
+            let result = search.through(vec![Space::Seeds(args.seeds.range())])?;
+            let SearchResult::Killed(Killed {
+                case: Case::Seed(seed),
+                rule: Cow::Borrowed(rule),
+                ..
+            }) = result
             else {
                 break;
             };
@@ -219,8 +222,8 @@ fn killing_run(mutant: Mutant, args: &MutantsArgs) -> Result<Case, Failure> {
     // Crash states and corruption have no trace.
     spaces.retain(|space| !matches!(space, Space::Disk(_) | Space::One(Case::Disk(..))));
     match search(mutant, args).through(spaces)? {
-        Fate::Killed(killed) => Ok(killed.case),
-        Fate::Survives(_) => Err(Failure::new(format_args!(
+        SearchResult::Killed(killed) => Ok(killed.case),
+        SearchResult::Survives(_) => Err(Failure::new(format_args!(
             "no seed finds {}: try more with --seeds",
             mutant.name()
         ))),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use diskeyval_sim::internal::draw::{Wishes, plan_of};
 use diskeyval_sim::internal::shrink::shrink_by;
-use diskeyval_sim::plan::{EXACT, Plan};
+use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use super::hints::{Case, kept_plan};
@@ -68,7 +68,7 @@ impl Search {
     /// passes without it.
     fn as_exact(&self, plan: &Plan) -> Option<Plan> {
         let mut exact = plan.clone();
-        exact.setting.noise |= EXACT;
+        exact.setting.exact = true;
         let exact = Plan::parse(&exact.to_string()).ok()?;
         let finds_mutant = self.run_armed(&exact).violation.is_some()
             && run(&exact, Wanted::default()).violation.is_none();

@@ -98,7 +98,7 @@ impl Hints {
 /// Reads a kept schedule, and replaces its noise if one is given.
 pub(super) fn kept_plan(name: &str, noise: Option<u64>) -> Result<Plan, Failure> {
     let mut plan = read_plan(&Path::new(SCHEDULES).join(name))?;
-    plan.setting.noise = noise.unwrap_or(plan.setting.noise);
+    noise.into_iter().for_each(|noise| plan.setting.draw_noise(noise));
     Ok(plan)
 }
 

@@ -76,7 +76,7 @@ pub(super) struct Killed {
     pub(super) hits: u64,
 }
 
-pub(super) enum Fate {
+pub(super) enum SearchResult {
     Killed(Killed),
     /// With the number of times that it has acted in the whole search.
     Survives(u64),
@@ -85,7 +85,7 @@ pub(super) enum Fate {
 impl Search {
     /// Searches one space after the other, each on all threads. A hint is tried whatever the time
     /// limit is.
-    pub(super) fn through(&self, spaces: Vec<Space>) -> Result<Fate, Failure> {
+    pub(super) fn through(&self, spaces: Vec<Space>) -> Result<SearchResult, Failure> {
         let limit = TimeLimit::start(self.search_for);
         let mut all_hits = 0;
         for space in spaces {
@@ -103,7 +103,7 @@ impl Search {
                     all_hits += hits;
                     let Some(rule) = rule? else { continue };
                     let Some(also) = self.violated(&case)? else {
-                        return Ok(Fate::Killed(Killed { case, rule, hits }));
+                        return Ok(SearchResult::Killed(Killed { case, rule, hits }));
                     };
                     say(format_args!(
                         "{:<30} {case} violates {also} without the mutant",
@@ -113,7 +113,7 @@ impl Search {
                 }
             }
         }
-        Ok(Fate::Survives(all_hits))
+        Ok(SearchResult::Survives(all_hits))
     }
 
     /// Calls `work` with the mutant active, and counts how often the mutant acts.
@@ -172,7 +172,7 @@ impl Search {
                 let step =
                     Some(next.fetch_add(1, Ordering::Relaxed)).filter(|step| *step < steps.end)?;
                 let noise = own.wrapping_add(step);
-                plan.setting.noise = noise;
+                plan.setting.draw_noise(noise);
                 if run_without(&plan, Wanted::default(), &self.off).violation.is_some() {
                     is_found.store(true, Ordering::Relaxed);
                     return Some(noise);

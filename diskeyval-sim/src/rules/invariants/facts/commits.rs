@@ -7,6 +7,7 @@ use super::super::findings::Findings;
 use super::super::tree::Place;
 use super::Facts;
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 impl Facts {
     /// Checks an advance of a node's commit index.
@@ -30,7 +31,7 @@ impl Facts {
                 self.extend(at, place, self.tree.entry(place).term, findings);
             }
         } else if index > 0 && self.committed_entry(index) != Some(place) {
-            findings.broken("S7", || {
+            findings.broken(Rule::S7, || {
                 format!(
                     "{} has committed another log up to entry {index} than the other nodes",
                     name(at)
@@ -45,7 +46,7 @@ impl Facts {
         let now = self.nodes[at].now;
         let entry = self.tree.entry(place);
         if entry.term != now.term {
-            findings.broken("S9", || {
+            findings.broken(Rule::S9, || {
                 let (node, term) = (name(at), now.term);
                 format!(
                     "{node} leads term {term}, but commits by counting copies of entry {}@{}, \
@@ -61,7 +62,7 @@ impl Facts {
             || (configuration != self.configuration_before
                 && self.majority_holds(self.configuration_before, place));
         if !held {
-            findings.broken("S9", || {
+            findings.broken(Rule::S9, || {
                 let node = name(at);
                 format!(
                     "{node} commits entry {}@{}, which is not durable on a majority",
@@ -83,7 +84,7 @@ impl Facts {
         if let Some((last, _)) = self.committed.last()
             && *last != next
         {
-            return findings.broken("S7", || {
+            return findings.broken(Rule::S7, || {
                 let index = self.tree.index(place);
                 format!(
                     "{} commits up to {index}, but its log differs from the one that is committed \
@@ -111,7 +112,7 @@ impl Facts {
             return;
         }
         if belief.next <= belief.matched {
-            findings.broken("S10", || {
+            findings.broken(Rule::S10, || {
                 let (leader, peer, next, matched) =
                     (name(at), belief.peer, belief.next, belief.matched);
                 format!(
@@ -128,7 +129,7 @@ impl Facts {
             |event: &&Event| matches!(event, Event::LinkUp { peer } if peer == belief.peer);
         let has_forgotten = || belief.matched.0 == 0 && events.iter().filter(is_link).count() > 1;
         if former.is_some_and(|(_, matched)| *matched > belief.matched.0) && !has_forgotten() {
-            findings.broken("S10", || {
+            findings.broken(Rule::S10, || {
                 format!(
                     "{} lowers the match index of {} to {}",
                     name(at),
@@ -145,7 +146,7 @@ impl Facts {
                 .copies_of(belief.incarnation)
                 .any(|copy| self.has_agreed(copy, now.term, now.last, belief.matched.0))
         {
-            findings.broken("S10", || {
+            findings.broken(Rule::S10, || {
                 let (leader, peer, matched) = (name(at), belief.peer, belief.matched);
                 format!(
                     "{leader} has the match index {matched} for {peer}, which is not durable there"

@@ -6,6 +6,7 @@ use super::super::findings::Findings;
 use super::super::tree::Place;
 use super::{EMPTY, Facts};
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 /// The leadership of a node in one term.
 #[derive(Clone, Debug, Hash)]
@@ -60,7 +61,7 @@ impl Facts {
     pub(super) fn becomes_leader(&mut self, at: usize, findings: &mut Findings) {
         let now = self.nodes[at].now;
         let Some(storage) = self.nodes[at].storage else {
-            return findings.broken("S1", || {
+            return findings.broken(Rule::S1, || {
                 format!("{} leads term {} without an incarnation", name(at), now.term)
             });
         };
@@ -90,7 +91,7 @@ impl Facts {
         for other in others {
             if !(by_name && other.by_name && wiped || self.founds_again(at, other.node, other.last))
             {
-                findings.broken("S1", || {
+                findings.broken(Rule::S1, || {
                     format!("{} and {} both lead term {term}", name(other.node), name(at))
                 });
             }
@@ -110,7 +111,7 @@ impl Facts {
         let learns =
             self.members(configuration).is_some_and(|members| members.learners().iter().any(is_it));
         if learns && !votes(configuration) && !votes(before) {
-            findings.broken("S1", || {
+            findings.broken(Rule::S1, || {
                 let (node, term) = (name(at), self.nodes[at].now.term);
                 format!("{node} leads term {term}, although its own log lists it as a learner")
             });
@@ -132,7 +133,7 @@ impl Facts {
             self.majority(configuration, voted)
         };
         if !is_elected {
-            findings.broken("S1", || {
+            findings.broken(Rule::S1, || {
                 format!(
                     "{} leads term {} without the durable votes of a majority",
                     name(at),
@@ -154,7 +155,7 @@ impl Facts {
             return;
         };
         if !self.tree.holds(now.last, *place) {
-            findings.broken("S8", || {
+            findings.broken(Rule::S8, || {
                 let (node, term, index) = (name(at), now.term, self.tree.index(*place));
                 format!(
                     "{node} leads term {term}, but its log lacks committed entries up to {index}"

@@ -7,6 +7,7 @@ use super::super::findings::Findings;
 use super::super::tree::Place;
 use super::Facts;
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 /// The record after a truncation, in the same turn.
 pub(crate) enum Follows<'r> {
@@ -27,8 +28,9 @@ impl Facts {
         let now = self.nodes[at].now;
         let last = self.tree.index(now.last);
         if index != last + 1 {
-            findings
-                .broken("S6", || format!("{} appends entry {index} after entry {last}", name(at)));
+            findings.broken(Rule::S6, || {
+                format!("{} appends entry {index} after entry {last}", name(at))
+            });
         }
         let place = match self.tree.find(now.last, bytes) {
             Some(place) => place,
@@ -36,7 +38,7 @@ impl Facts {
         };
         let term = self.tree.entry(place).term;
         if term > now.term || term < self.tree.entry(now.last).term {
-            findings.broken("S5", || {
+            findings.broken(Rule::S5, || {
                 let (node, former) = (name(at), self.tree.entry(now.last).term);
                 format!(
                     "{node}, in term {}, appends entry {index}@{term} after one of term {former}",
@@ -45,7 +47,7 @@ impl Facts {
             });
         }
         if term != now.term && self.has_led_term(at) {
-            findings.broken("S6", || {
+            findings.broken(Rule::S6, || {
                 format!("{} leads term {}, but appends entry {index}@{term}", name(at), now.term)
             });
         }
@@ -58,7 +60,8 @@ impl Facts {
         let index = self.tree.index(now.last) + 1;
         let said = Said::parse(bytes.clone());
         if said.is_none() {
-            findings.broken("S5", || format!("entry {index} of {} cannot be decoded", name(at)));
+            findings
+                .broken(Rule::S5, || format!("entry {index} of {} cannot be decoded", name(at)));
         }
         let said = said.unwrap_or(Said { term: diskeyval_core::Term(now.term), what: What::Noop });
         let term = said.term.0;
@@ -92,7 +95,7 @@ impl Facts {
         let now = self.nodes[at].now;
         let Some(leadership) = self.leadership(now.term, self.nodes[at].storage) else { return };
         if leadership.last != now.last {
-            findings.broken("S6", || {
+            findings.broken(Rule::S6, || {
                 let last = self.tree.index(leadership.last);
                 format!(
                     "{} leads term {} and has appended up to {last}, but appends entry {index} \
@@ -110,14 +113,14 @@ impl Facts {
             self.tree.index(leadership.last) >= index && leadership.first <= index
         });
         match proposed {
-            Some(leadership) => findings.broken("S5", || {
+            Some(leadership) => findings.broken(Rule::S5, || {
                 let leader = name(leadership.node);
                 format!(
                     "entry {index}@{term} of {} differs from the one that {leader} has proposed",
                     name(at)
                 )
             }),
-            None => findings.broken("S6", || {
+            None => findings.broken(Rule::S6, || {
                 format!("{} appends entry {index}@{term}, which no leader has proposed", name(at))
             }),
         }
@@ -134,7 +137,7 @@ impl Facts {
         let (now, commit) = (self.nodes[at].now, self.nodes[at].vitals.commit.0);
         self.comparisons.conflicts += 1;
         if after < commit {
-            findings.broken("S7", || {
+            findings.broken(Rule::S7, || {
                 format!(
                     "{} truncates its log after {after}, but has committed up to {commit}",
                     name(at)
@@ -160,7 +163,7 @@ impl Facts {
     ) {
         let (now, after) = (self.nodes[at].now, self.tree.index(kept));
         if self.has_led_term(at) {
-            findings.broken("S6", || {
+            findings.broken(Rule::S6, || {
                 format!("{} leads term {}, but truncates its log after {after}", name(at), now.term)
             });
         }
@@ -170,12 +173,12 @@ impl Facts {
             Follows::Nothing => None,
         };
         let (Some(given_up), Some(replaced)) = (given_up, &replaced) else {
-            return findings.broken("S6", || {
+            return findings.broken(Rule::S6, || {
                 format!("{} truncates its log after {after} without a replacement", name(at))
             });
         };
         if given_up.term == replaced.term.0 && after > 0 {
-            findings.broken("S6", || {
+            findings.broken(Rule::S6, || {
                 let (index, term) = (given_up.index, given_up.term);
                 format!("{} replaces entry {index}@{term} by one of the same term", name(at))
             });

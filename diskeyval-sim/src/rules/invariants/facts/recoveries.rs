@@ -13,6 +13,7 @@ use super::super::findings::Findings;
 use super::super::tree::Place;
 use super::{EMPTY, Facts, Image, NOTHING, Node, Storage};
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 /// The least distance between the last entry of a node's log and the first of its new cluster. It
 /// is the distance itself where the date is not known, as for a directory.
@@ -59,7 +60,7 @@ impl Facts {
             logs.find(is_kept).or(taken)
         };
         place.unwrap_or_else(|| {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 let (node, last) = (name(at), self.tree.index(node.now.last));
                 format!(
                     "{node} forces a new cluster after entry {base}, which is not {LEAP} above \
@@ -128,7 +129,7 @@ impl Facts {
 
     /// Records what the node finds at its first start in the new cluster.
     pub(crate) fn begins_with(&mut self, at: usize, kept: &[Record], findings: &mut Findings) {
-        let found = self.found(at, kept, "S15", findings);
+        let found = self.found(at, kept, Rule::S15, findings);
         if let Some(storage) = self.nodes[at].storage {
             self.storages[storage].durable = found;
         }

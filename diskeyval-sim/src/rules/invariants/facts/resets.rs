@@ -3,6 +3,7 @@
 use super::super::findings::Findings;
 use super::{Facts, NOTHING};
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 impl Facts {
     /// Checks that a leader permits a reset only if a majority of the members, without that node,
@@ -25,7 +26,7 @@ impl Facts {
         // The permission may have been given before the leader proposed another membership in the
         // same turn.
         if !is_held_in(configuration) && !is_held_in(self.configuration_before) {
-            findings.broken("D3", || {
+            findings.broken(Rule::D3, || {
                 let (leader, node) = (name(at), name(to));
                 format!(
                     "{leader} permits {node} to reset, but without it no majority has everything \
@@ -54,7 +55,7 @@ impl Facts {
     /// new storage follows.
     pub(crate) fn was_reset(&mut self, at: usize, findings: &mut Findings) {
         if !self.nodes[at].may_reset {
-            findings.broken("D3", || format!("{} resets without a permission", name(at)));
+            findings.broken(Rule::D3, || format!("{} resets without a permission", name(at)));
         }
         let node = &mut self.nodes[at];
         node.storage = None;

@@ -12,6 +12,7 @@ use super::super::findings::Findings;
 use super::super::tree::{EMPTY, Place};
 use super::Facts;
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 pub(super) type Seats = [(NodeId, Option<Incarnation>)];
 
@@ -105,7 +106,7 @@ impl Facts {
     fn check_genesis(&self, at: usize, place: Place, findings: &mut Findings) {
         let What::Genesis { seats, .. } = &self.tree.entry(place).what else {
             return findings
-                .broken("S12", || format!("the log of {} starts without a genesis", name(at)));
+                .broken(Rule::S12, || format!("the log of {} starts without a genesis", name(at)));
         };
         let mut founders = self.names[..self.founders].to_vec();
         founders.small_sort();
@@ -113,7 +114,7 @@ impl Facts {
         // answered.
         let are_all_bound = seats.iter().all(|(_, bound)| bound.is_some());
         if !(names(seats).eq(&founders) || founders.is_empty() && are_all_bound) {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 format!("the genesis of {} does not name the initial members", name(at))
             });
         }
@@ -121,7 +122,7 @@ impl Facts {
         let is_in = seats.iter().any(|(id, bound)| *id == self.names[at] && *bound == own);
         let bound = seats.iter().filter(|(_, bound)| bound.is_some()).count();
         if !is_in || bound <= seats.len() / 2 {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 format!(
                     "the genesis of {} binds only {bound} of {} seats, or not its own",
                     name(at),
@@ -146,7 +147,7 @@ impl Facts {
         if !storage
             .is_some_and(|storage| self.names[storage.node] == *id && storage.durable.is_named)
         {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 format!(
                     "{} binds the seat of {id} to the incarnation {incarnation}, which {id} does \
                      not have",
@@ -159,7 +160,7 @@ impl Facts {
     fn check_copy(&self, at: usize, place: Place, findings: &mut Findings) {
         let parent = self.tree.parent(place);
         if self.tree.entry(place).what != self.tree.entry(parent).what {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 format!("{} appends a different genesis after that of its log", name(at))
             });
         }
@@ -170,7 +171,7 @@ impl Facts {
         let genesis = self.tree.at(place, 1).expect("something stands before it");
         let founded = *self.founded.get_or_insert(genesis);
         if founded != genesis {
-            findings.broken("S12", || format!("{} bootstraps a second cluster", name(at)));
+            findings.broken(Rule::S12, || format!("{} bootstraps a second cluster", name(at)));
         }
     }
 
@@ -178,7 +179,7 @@ impl Facts {
     fn check_members(&self, at: usize, place: Place, findings: &mut Findings) {
         let before = self.tree.entry(self.tree.parent(place)).configuration;
         let (Some(before), Some(after)) = (self.members(before), self.members(place)) else {
-            return findings.broken("S12", || {
+            return findings.broken(Rule::S12, || {
                 format!("{} appends a genesis to the log of an existing cluster", name(at))
             });
         };
@@ -190,7 +191,7 @@ impl Facts {
             (false, false) => false,
         };
         if is_genesis || !follows {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 let index = self.tree.index(place);
                 format!(
                     "the members that {} proposes in entry {index} are no valid next step",
@@ -252,7 +253,7 @@ impl Facts {
             learners: &members.learners,
         });
         if known != self.members(place) {
-            findings.broken("S12", || {
+            findings.broken(Rule::S12, || {
                 let index = self.tree.index(place);
                 format!("{} uses other members than entry {index} lists", name(at))
             });
@@ -317,12 +318,12 @@ impl Facts {
             let open = self.tree.index(before);
             // The former leader may have committed it.
             if self.undoes(*place) && self.tree.entry(before).term != self.tree.entry(*place).term {
-                findings.broken("S12", || {
+                findings.broken(Rule::S12, || {
                     format!("{} undoes the change of voters {open} of a former leader", name(at))
                 });
             }
             if open > commit && !self.undoes(*place) {
-                findings.broken("S12", || {
+                findings.broken(Rule::S12, || {
                     format!(
                         "{} appends the membership change {index} while that of entry {open} is \
                          not committed",
@@ -331,7 +332,7 @@ impl Facts {
                 });
             }
             if first.is_none_or(|first| commit < first) {
-                findings.broken("S12", || {
+                findings.broken(Rule::S12, || {
                     format!(
                         "{} appends the membership change {index} before an entry of its own term \
                          is committed",

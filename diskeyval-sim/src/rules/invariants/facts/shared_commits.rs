@@ -10,6 +10,7 @@ use super::super::findings::Findings;
 use super::super::tree::Place;
 use super::{Facts, Image};
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 impl Facts {
     /// Checks that a leader vouches only for durable entries of its own term, and only to a node
@@ -40,7 +41,7 @@ impl Facts {
         } else {
             return;
         };
-        findings.broken("S4", || {
+        findings.broken(Rule::S4, || {
             format!("{} vouches to {} for entry {index} {wrong}", name(at), name(to))
         });
     }
@@ -64,7 +65,7 @@ impl Facts {
         let entry = self.tree.entry(place);
         let (node, index, term) = (|| name(at), entry.index, entry.term);
         if !self.leaderships_of(term).any(|leadership| leadership.vouched >= index) {
-            findings.broken("S7", || {
+            findings.broken(Rule::S7, || {
                 format!(
                     "{} commits entry {index}@{term}, which no leader has committed or vouched for",
                     node()
@@ -74,7 +75,7 @@ impl Facts {
         // The node may have entered a later term in this turn, after the commit.
         let own_term = self.nodes[at].vitals.term.0;
         if term < own_term {
-            findings.broken("S9", || {
+            findings.broken(Rule::S9, || {
                 format!(
                     "{} is in term {own_term}, but is the first to commit entry {index}@{term}",
                     node()
@@ -82,7 +83,7 @@ impl Facts {
             });
         }
         if !self.majority_holds(entry.configuration, place) {
-            findings.broken("S9", || {
+            findings.broken(Rule::S9, || {
                 format!(
                     "{} commits entry {index}@{term}, which is not durable on a majority",
                     node()
@@ -111,7 +112,7 @@ impl Facts {
             .filter(|leadership| self.names[leadership.node] == *leader)
             .max_by_key(|leadership| leadership.first);
         if leadership.is_some_and(|leadership| self.tree.index(leadership.last) < index) {
-            findings.broken("V2", || {
+            findings.broken(Rule::V2, || {
                 format!(
                     "a read of {} waits for entry {index}, which its leader {leader} lacks",
                     name(at)

@@ -9,6 +9,7 @@ use super::super::tree::Place;
 use super::seats::Seats;
 use super::{Facts, Image, voted};
 use crate::trace::notes::name;
+use crate::trace::observe::Rule;
 
 impl Facts {
     /// Checks a message from one node to another. All records of the turn were made before it.
@@ -18,7 +19,7 @@ impl Facts {
                 self.storages[storage].durable
             }
             _ => {
-                return findings.broken("S4", || {
+                return findings.broken(Rule::S4, || {
                     format!("{} sends messages before its incarnation is durable", name(at))
                 });
             }
@@ -87,14 +88,15 @@ impl Facts {
             self.members(configuration).is_some_and(|members| is_among(members.learners()));
         let voted = self.members(before).is_some_and(|members| members.halves().any(is_among));
         if learns && !voted {
-            findings.broken("S1", || format!("{} is a learner, but starts an election", name(at)));
+            findings
+                .broken(Rule::S1, || format!("{} is a learner, but starts an election", name(at)));
         }
     }
 
     /// Checks that a snapshot from a leader is the state after a committed entry.
     fn sends_state(&self, at: usize, last: EntryId, findings: &mut Findings) {
         if self.committed_at(last).is_none() {
-            findings.broken("S13", || {
+            findings.broken(Rule::S13, || {
                 format!("{} sends a snapshot up to {last}, which is not committed", name(at))
             });
         }
@@ -108,7 +110,7 @@ impl Facts {
         if let Some(life) = self.nodes[candidate].storage {
             let first = *self.granted.entry((storage, term)).or_insert(life);
             if first != life {
-                findings.broken("S2", || {
+                findings.broken(Rule::S2, || {
                     format!(
                         "{} votes for two incarnations of {} in term {term}",
                         name(at),
@@ -121,7 +123,7 @@ impl Facts {
         match self.votes.get(&(storage, term)) {
             Some(vote) if *vote == candidate => {}
             None if (now.term, now.vote) == (term, Some(candidate)) => {
-                findings.broken("S4", || {
+                findings.broken(Rule::S4, || {
                     let (node, candidate) = (name(at), name(candidate));
                     format!(
                         "{node} sends its vote for {candidate} in term {term} before that is \
@@ -129,7 +131,7 @@ impl Facts {
                     )
                 })
             }
-            vote => findings.broken("S2", || {
+            vote => findings.broken(Rule::S2, || {
                 let (node, candidate, vote) = (name(at), name(candidate), voted(vote.copied()));
                 format!(
                     "{node} votes for {candidate} in term {term}, but has already voted for {vote}"
@@ -142,7 +144,7 @@ impl Facts {
     fn promises_term(&mut self, at: usize, durable: &Image, term: u64, findings: &mut Findings) {
         self.comparisons.promises += 1;
         if durable.term < term {
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 format!(
                     "{} sends a message of term {term}, but only term {} is durable",
                     name(at),
@@ -166,14 +168,14 @@ impl Facts {
                 .is_some_and(|place| self.tree.holds(self.nodes[at].now.last, place))
         };
         if self.leaders_logs(term).any(agrees) {
-            findings.broken("S4", || {
+            findings.broken(Rule::S4, || {
                 format!(
                     "{} acknowledges up to {matched} in term {term} before that is durable",
                     name(at)
                 )
             });
         } else {
-            findings.broken("S10", || {
+            findings.broken(Rule::S10, || {
                 format!(
                     "{} acknowledges entries of the leader of term {term} up to {matched}, but \
                      its log differs",
@@ -200,7 +202,7 @@ impl Facts {
             })
         };
         if self.leaders_logs(term).any(holds) {
-            findings.broken("S10", || {
+            findings.broken(Rule::S10, || {
                 format!(
                     "{} reports entry {probed} of the leader of term {term} as missing, but has it",
                     name(at)
@@ -217,7 +219,7 @@ impl Facts {
     /// committed.
     fn directs(&self, at: usize, term: u64, commit: u64, findings: &mut Findings) {
         if self.leadership(term, self.nodes[at].storage).is_none() {
-            findings.broken("S1", || {
+            findings.broken(Rule::S1, || {
                 format!(
                     "{} sends messages as the leader of term {term}, but does not lead it",
                     name(at)
@@ -225,7 +227,7 @@ impl Facts {
             });
         }
         if commit > self.nodes[at].vitals.commit.0 {
-            findings.broken("S7", || {
+            findings.broken(Rule::S7, || {
                 format!(
                     "{} reports the commit index {commit}, but has committed only up to {}",
                     name(at),

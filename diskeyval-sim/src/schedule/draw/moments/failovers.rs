@@ -7,6 +7,7 @@ use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::extra::{ExtraSetting, Group};
 use crate::schedule::plan::{Request, Target};
+use crate::schedule::targets::{slow_link, transfer};
 
 impl Script<'_> {
     /// Draws one of the scenarios in some runs, and in half of those with leases.
@@ -16,7 +17,7 @@ impl Script<'_> {
             1 if self.setting.lease => {
                 let group =
                     Group(u32::try_from(self.choices.below(1 << self.setting.nodes)).unwrap_or(0));
-                self.deeds.push(ExtraSetting::NoLease { group }.deed());
+                self.steps.push(ExtraSetting::NoLease { group }.step());
                 self.reset_links_of_leaders();
             }
             1 | 2 => self.crash_busy_leaders(),
@@ -46,11 +47,11 @@ impl Script<'_> {
             for _ in 0..self.choices.below(3) {
                 let (lagging, late) =
                     (self.any_node(), self.choices.below(micros(timeout) / 4_000));
-                self.fault(at, Fault::SlowLink, leader, lagging, timeout, late);
+                self.act(at, slow_link(leader, lagging, late), timeout);
             }
             let other = self.any_node();
             match self.choices.below(4) {
-                0 => self.fault(at, Fault::Transfer, leader, other, timeout, 1),
+                0 => self.act(at, transfer(other), timeout),
                 1 if self.setting.reshape.is_some() => {
                     let voters = self.choices.below(1 << self.setting.nodes);
                     self.reconfigure(at, leader, voters);
@@ -63,7 +64,7 @@ impl Script<'_> {
                 self.ask_everywhere(then, &[Request::Batch, Request::Set, Request::Get]);
             }
             let down = self.span(Duration::from_millis(1), timeout * 2);
-            self.fault(crash, Fault::Crash, leader, leader, down, 0);
+            self.fault(crash, Fault::Crash, leader, leader, down);
             at = crash + down + self.span(timeout / 2, timeout * 4);
         }
     }
@@ -76,22 +77,22 @@ impl Script<'_> {
         let has_old_programs = self.choices.chance(1, 2);
         for node in (0..self.setting.nodes).map(Target::Node).filter(|_| has_old_programs) {
             if self.choices.chance(1, 2) {
-                self.fault(Duration::ZERO, Fault::OldProgram, node, node, self.setting.hostile, 0);
+                self.fault(Duration::ZERO, Fault::OldProgram, node, node, self.setting.hostile);
             }
         }
         for _ in 0..self.choices.between(2, 6) {
             if self.choices.chance(1, 4) {
                 let (voter, before) = (self.any_node(), self.span(Duration::ZERO, timeout));
-                self.fault(at - before, Fault::Crash, voter, voter, Duration::from_millis(1), 0);
+                self.fault(at - before, Fault::Crash, voter, voter, Duration::from_millis(1));
             }
             if self.choices.chance(1, 2) {
-                self.fault(at + self.trip(), Fault::Isolate, leader, leader, timeout * 2, 0);
+                self.fault(at + self.trip(), Fault::Isolate, leader, leader, timeout * 2);
             }
             let renews = self.choices.chance(1, 6);
             for node in (0..self.setting.nodes).map(Target::Node) {
                 match renews {
-                    true => self.fault(at, Fault::Renew, node, node, Duration::ZERO, 0),
-                    false => self.fault(at, Fault::CutLink, leader, node, Duration::ZERO, 0),
+                    true => self.fault(at, Fault::Renew, node, node, Duration::ZERO),
+                    false => self.fault(at, Fault::CutLink, leader, node, Duration::ZERO),
                 }
             }
             for _ in 0..8 {

@@ -8,6 +8,7 @@ use core::time::Duration;
 use super::{Script, micros};
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::{Request, Target};
+use crate::schedule::targets::{slow_link, transfer};
 
 impl Script<'_> {
     /// Draws the scenario in half of the runs that begin with three voters, and have no lease
@@ -39,18 +40,11 @@ impl Script<'_> {
     fn delay_acknowledgements(&mut self, at: Duration, lasting: Duration) {
         for node in (0..self.setting.nodes).map(Target::Node) {
             if self.choices.chance(1, 3) {
-                self.fault(at, Fault::StalledDisk, node, node, lasting, 0);
+                self.fault(at, Fault::StalledDisk, node, node, lasting);
             } else {
                 // The forwarded writes have to pass first.
                 let late = self.choices.below(micros(lasting) / 1_000).min(399);
-                self.fault(
-                    at + self.trip() / 4,
-                    Fault::SlowLink,
-                    node,
-                    Target::Leader,
-                    lasting,
-                    late,
-                );
+                self.act(at + self.trip() / 4, slow_link(node, Target::Leader, late), lasting);
             }
         }
     }
@@ -61,11 +55,11 @@ impl Script<'_> {
         let other = self.any_node();
         let lasting = self.span(Duration::from_millis(1), timeout * 3);
         match self.choices.below(if self.setting.reshape.is_some() { 12 } else { 6 }) {
-            0 => self.fault(at, Fault::Crash, leader, leader, lasting, 0),
-            1 => self.fault(at, Fault::PowerCut, other, other, lasting, 0),
-            2 => self.fault(at, Fault::Isolate, leader, leader, lasting, 0),
-            3 => self.fault(at, Fault::CutLink, leader, other, Duration::ZERO, 0),
-            4 => self.fault(at, Fault::Transfer, leader, other, timeout, 1),
+            0 => self.fault(at, Fault::Crash, leader, leader, lasting),
+            1 => self.fault(at, Fault::PowerCut, other, other, lasting),
+            2 => self.fault(at, Fault::Isolate, leader, leader, lasting),
+            3 => self.fault(at, Fault::CutLink, leader, other, Duration::ZERO),
+            4 => self.act(at, transfer(other), timeout),
             5 => {}
             _ => {
                 let voters = self.choices.below(1 << self.setting.nodes);

@@ -1,6 +1,6 @@
 //! The scenarios of runs with discovery.
 
-use super::parameter::Parameter;
+use crate::schedule::plan::parameter::Parameter;
 
 /// What the platform does to the replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]

@@ -7,6 +7,7 @@ use diskeyval_core::{Error, KeyRange, Op, Read, Scan};
 
 use super::{Caller, Observed};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::procedures::programs::span;
 
 const FEED: &str = "app/feed/";
@@ -65,7 +66,8 @@ async fn find_latest(caller: &Caller) -> Result<(), Error> {
     let revision = u64::from_str_radix(digits, 16).expect("digits");
     let found = caller.handle.get_with(key.clone(), Read::AtLeast(revision)).await?;
     if found.is_none_or(|found| found.value != value) {
-        caller.blame("H22", &format!("does not find {key:?} by a read of at least its revision"));
+        caller
+            .blame(Rule::H22, &format!("does not find {key:?} by a read of at least its revision"));
     }
     caller.cover("ranges: a read of at least a revision");
     Ok(())
@@ -83,7 +85,7 @@ pub(super) async fn follow(caller: Caller, mut choices: Choices<'static>) {
         let Some((last, _)) = page.pairs.last().cloned() else { continue };
         for (key, found) in page.pairs {
             if !values.insert(found.value.clone()) {
-                caller.blame("H22", &format!("reads {:?} again, as {key:?}", found.value));
+                caller.blame(Rule::H22, &format!("reads {:?} again, as {key:?}", found.value));
             }
             read.insert(key, found.value);
         }
@@ -96,7 +98,7 @@ pub(super) async fn follow(caller: Caller, mut choices: Choices<'static>) {
         };
         if let Some(key) = missed {
             caller.blame(
-                "H22",
+                Rule::H22,
                 &format!(
                     "has moved its cursor past {key:?} without reading what was appended there"
                 ),

@@ -8,6 +8,7 @@ use super::feed::feed;
 use super::tally::TALLY;
 use super::{ALLOWED, Caller, Observed};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 
 const SEATS: &str = "app/seats/";
 
@@ -67,7 +68,7 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
             keys.range(seats(), reversed, usize::MAX)?.len() as u64
         };
         if count > LIMIT {
-            caller.blame("H19", &format!("sees {count} seats, and the limit is {LIMIT}"));
+            caller.blame(Rule::H19, &format!("sees {count} seats, and the limit is {LIMIT}"));
         }
         Ok::<_, Error>(count)
     };
@@ -128,7 +129,7 @@ async fn take_by_batch(caller: &Caller, seat: String) -> Result<(), Error> {
     _ = caller.handle.batch(take).await?;
     if caller.place.node().is_none() {
         match caller.handle.batch(Op::check_count(KeyRange::between(ALLOWED, "z"), 0..=0)).await {
-            Ok(_) => caller.blame("H21", "counts keys that it may not read"),
+            Ok(_) => caller.blame(Rule::H21, "counts keys that it may not read"),
             Err(Error::Refused(diskeyval_core::Refusal::AccessDenied { .. })) => {
                 caller.cover("ranges: a count is refused for its end")
             }

@@ -4,6 +4,7 @@ use diskeyval_core::{Error, Expiry};
 
 use super::{Caller, Observed};
 use crate::schedule::choice::Choices;
+use crate::trace::observe::Rule;
 use crate::workload::procedures::programs::number;
 
 pub(super) const TALLY: &str = "app/tally";
@@ -25,7 +26,7 @@ pub(super) async fn call(caller: &Caller, choices: &mut Choices<'static>) -> Res
             let seen = number(&keys.get(TALLY)?.unwrap_or_default());
             if seen < acknowledged {
                 caller.blame(
-                    "H20",
+                    Rule::H20,
                     &format!(
                         "sees the tally {seen}, after {acknowledged} additions were acknowledged"
                     ),

@@ -11,7 +11,7 @@ use diskeyval_core::{Error, Event, Expect, Read};
 use super::super::fixture::{Fixture, end_all, leader};
 use super::super::{LONG_TIMEOUT, Node};
 use crate::processes::lock;
-use diskeyval_checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
+use diskeyval_checker::history::{Action, Event as Reply, History, Operation, Outcome, Record};
 use diskeyval_checker::report::check;
 
 const CLIENTS: u64 = 9;
@@ -107,7 +107,7 @@ async fn read_events(node: &Node, mut events: Events, recorder: &Recorder) {
     let name = node.id().to_string();
     while !events.is_over() {
         match events.next_timeout(LONG_TIMEOUT).await {
-            Some(Notice::Event(Event::Change(change))) => recorder.write(Record::Event(Told {
+            Some(Notice::Event(Event::Change(change))) => recorder.write(Record::Event(Reply {
                 node: name.clone(),
                 key: text(&change.key),
                 value: change.value.as_deref().map(text),

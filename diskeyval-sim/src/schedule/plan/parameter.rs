@@ -3,16 +3,23 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
-use crate::schedule::plan::Target;
 use crate::schedule::plan::text::{number, parse_span, read_node, write_span};
+use crate::schedule::plan::{Target, Victim};
 
 /// A value that fits into one word of a schedule.
-pub(super) trait Parameter: Copy + PartialOrd {
+pub(crate) trait Parameter: Copy {
     fn parse(word: &str) -> Result<Self, String>;
     fn text(self) -> String;
 
+    fn as_victim(&mut self) -> Option<&mut Victim> {
+        None
+    }
+
     /// Checks that the parameter `name` is within its range.
-    fn check(self, name: &str, range: &RangeInclusive<Self>) -> Result<(), String> {
+    fn check(self, name: &str, range: &RangeInclusive<Self>) -> Result<(), String>
+    where
+        Self: PartialOrd,
+    {
         if range.contains(&self) {
             return Ok(());
         }
@@ -27,6 +34,16 @@ pub(super) trait Parameter: Copy + PartialOrd {
 
 impl Parameter for u32 {
     fn parse(word: &str) -> Result<u32, String> {
+        number(word)
+    }
+
+    fn text(self) -> String {
+        self.to_string()
+    }
+}
+
+impl Parameter for u64 {
+    fn parse(word: &str) -> Result<u64, String> {
         number(word)
     }
 
@@ -63,9 +80,9 @@ impl Parameter for Duration {
     }
 }
 
-/// A set of nodes, as bits.
+/// A set of nodes, as bits. The lowest stands for the first node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub struct Group(pub(crate) u32);
+pub struct Group(pub u32);
 
 impl Group {
     pub(crate) fn contains(self, node: usize) -> bool {
@@ -94,5 +111,24 @@ impl Parameter for Place {
 
     fn text(self) -> String {
         Target::Node(self.0).to_string()
+    }
+}
+
+/// `n2`, `leader`, or `leader/n3` with the node that is taken while there is no leader.
+impl Parameter for Victim {
+    fn parse(word: &str) -> Result<Victim, String> {
+        let (target, fallback) = word.split_once('/').unwrap_or((word, "n1"));
+        Ok(Target::parse(target)?.or(read_node(fallback)?))
+    }
+
+    fn text(self) -> String {
+        match self.fallback {
+            0 => self.target.to_string(),
+            place => format!("{}/{}", self.target, Target::Node(place)),
+        }
+    }
+
+    fn as_victim(&mut self) -> Option<&mut Victim> {
+        Some(self)
     }
 }
