@@ -195,8 +195,12 @@ pub(super) fn copy_is_of_a_sole_voter(
     }
     world.start(0);
     if are_others_late {
-        set(world, 0, "after", "yes")?;
-        if choices.chance(1, 2) {
+        let restarts = choices.chance(1, 2);
+        // Its log may end after the snapshot of the others, so that they compare entries.
+        for _ in 0..=choices.below(12) {
+            set(world, 0, "after", "yes")?;
+        }
+        if restarts {
             world.take_down(0, false);
         }
     }

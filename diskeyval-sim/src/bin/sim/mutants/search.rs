@@ -26,8 +26,7 @@ pub(super) enum Space {
     One(Case),
     /// As `sim hunt` runs them: some standard seeds have a further run of another kind.
     Seeds(Range<u64>),
-    /// A kept schedule with each of these numbers added to its noise. The high bits stay, since
-    /// they say which programs run.
+    /// A kept schedule with each of these numbers added to its noise.
     Noises(String, Range<u64>),
     Disk(By),
 }
