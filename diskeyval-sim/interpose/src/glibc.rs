@@ -135,8 +135,8 @@ unsafe extern "C" fn syscall(
     }
 }
 
-/// Lets a wait with a time limit, such as `recv_timeout`, end on a simulated thread. The kernel needs
-/// its deadline by the real clock, and the caller then has to find that the time has passed.
+/// Lets a wait with a time limit, such as `recv_timeout`, end on a simulated thread. The kernel
+/// needs its deadline by the real clock, and the caller then has to find that the time has passed.
 ///
 /// # Safety
 /// The arguments suit the system call `futex`.

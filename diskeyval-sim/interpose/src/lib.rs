@@ -14,8 +14,8 @@ const STACK_BYTES: usize = 8 << 20;
 /// Requests for random bytes up to this length are counted separately.
 const LENGTHS: usize = 128;
 
-/// The clocks stand still while a task runs. After so many reads, the task evidently waits for them,
-/// so each further read takes [`READ_TIME`].
+/// The clocks stand still while a task runs. After so many reads, the task waits for them, so each
+/// further read takes [`READ_TIME`].
 const FREE_READS: u32 = 100_000;
 const READ_TIME: Duration = Duration::from_micros(1);
 

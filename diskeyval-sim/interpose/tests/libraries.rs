@@ -1,4 +1,4 @@
-//! With the feature `libraries`, a simulated program takes all its time and randomness from the seed.
+//! With the feature `libraries`, a simulated program takes its time and randomness from the seed.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::cell::RefCell;
@@ -26,15 +26,14 @@ fn in_a_task(call: impl FnOnce() + 'static) -> Outcome {
     run("hostile 1s", |_| async move { call() })
 }
 
-/// Returns a value of each source. `ring` makes the system call itself.
+/// Returns a value of each source.
 fn sample() -> [String; 6] {
-    let mut of_ring = [0; 16];
-    let provider = rustls::crypto::ring::default_provider();
-    provider.secure_random.fill(&mut of_ring).expect("random bytes");
+    let mut bytes = [0; 16];
+    old_getrandom::getrandom(&mut bytes).expect("random bytes");
     [
         rand::random::<u128>().to_string(),
         Uuid::new_v4().to_string(),
-        format!("{of_ring:?}"),
+        format!("{bytes:?}"),
         format!("{:?}", (0..30).collect::<HashSet<u8>>()),
         format!("{:?}", SystemTime::now()),
         format!("{:?}", Instant::now()),
@@ -182,7 +181,8 @@ fn a_bug_beside_sessions_and_uuids_is_found_shrunk_and_replayed() {
     let sim = sim();
     let hunted = sim.hunt(0..50, || shop(true)).expect("there are seeds");
     let failure = hunted.failure.expect("the bug is found");
-    assert!(failure.to_string().contains("has two orders") && !hunted.does_not_repeat, "{failure}");
+    let said = failure.to_string();
+    assert!(said.contains("has two orders") && !said.contains("does not repeat"), "{said}");
 
     let shrunk = sim.shrink(&failure.plan, || shop(true)).expect("it fails again");
     assert!(shrunk.plan.steps.len() < failure.plan.steps.len());

@@ -29,6 +29,8 @@ STEPS: list[tuple[str, str, str, str]] = [
         ("diskeyval-sim/examples/tokio_adapter/main.rs", ".secret(SECRET).bootstrap()"),
         ("diskeyval-smol/examples/tokio_host.rs", "Config::new(name)?"),
     )
+] + [
+    ("`Plan::steps` replaces", "diskeyval-sim/examples/job_queue/main.rs", ".deeds", ".steps"),
 ]
 
 SOURCES = [

@@ -39,8 +39,8 @@ const EVENTS: [(&str, &str); 10] = [
     // used.
     (
         "full disk",
-        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE for 19s\nat 30s load leader for 4200ms rate 100 size 32000 keys \
-         1048576",
+        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE for \
+         19s\nat 30s load leader for 4200ms rate 100 size 32000 keys 1048576",
     ),
     ("cut", "at 30s isolate NODE for 15s"),
     ("cut, cannot send", "at 30s mute NODE for 15s"),

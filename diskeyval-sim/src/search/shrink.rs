@@ -3,14 +3,12 @@
 mod smaller;
 
 use crate::scenario::run::Ran;
-use crate::schedule::plan::Plan;
-use crate::trace::observe::Violation;
 #[cfg(feature = "simulator")]
-use crate::{
-    scenario::run::{Wanted, has_models, invariants, run_watched, run_without},
-    trace::observe::Time,
-    workload::story::Story,
-};
+use crate::scenario::run::{Wanted, has_models, invariants, run_watched, run_without};
+use crate::schedule::plan::Plan;
+use crate::trace::observe::Time;
+use crate::trace::observe::Violation;
+use crate::workload::story::Story;
 pub(crate) use smaller::Smaller;
 
 /// The result of shrinking.

@@ -56,8 +56,9 @@ impl Calls {
     pub(crate) fn check(&self) -> Result<(), Violation> {
         let Some(first) = &self.first_mistake else { return Ok(()) };
         let what = format!(
-            "the program has made a call that no state of the store accepts, {first}. Invalid calls: \
-             {}. If the test means to make them, allow that with `Builder::without([\"P3\"])`",
+            "the program has made a call that no state of the store accepts, {first}. Invalid \
+             calls: {}. If the test means to make them, allow that with \
+             `Builder::without([\"P3\"])`",
             self.mistakes
         );
         Err(Violation::new(Rule::P3, what))

@@ -57,7 +57,8 @@ const N2_IS_CUT_OFF: &str = "hostile 9s\nat 2s isolate n2 for 5s\n";
 /// The leader rejects the first write during a transfer that fails.
 #[test]
 fn a_later_write_settles_a_dropped_one() {
-    let schedule = "noise 1358259325\napplies-later\nno-events\nall-upgrade\nhostile 1010332us\ndelay 3418us 20ms\nlease\nmemory\nat \
+    let schedule = "noise 1358259325\napplies-later\nno-events\nall-upgrade\nhostile \
+                    1010332us\ndelay 3418us 20ms\nlease\nmemory\nat \
                     407178us slow-link n2 for 83635us to n3 by 299ms\nat 482825us \
                     transfer leader/n2 for 1ms to n2 any no\n";
     passes(schedule, 0, |store| async move {

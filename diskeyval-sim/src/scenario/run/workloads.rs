@@ -1,4 +1,4 @@
-//! Runs a plan with the simulator's own workloads: the standard clients, or the programs with locks.
+//! Runs a plan with the store's own workloads: the standard clients, or the programs with locks.
 
 use diskeyval_checker::history::History;
 

@@ -59,7 +59,11 @@ kinds! {
         SlowLink = "slow-link" { node: Victim, to: Victim, by: Duration },
         /// The links of the `node` take `delay` longer, and carry `rate` bytes a second in each
         /// direction.
-        FarLink = "far-link" { node: Victim, delay: Duration [SHORT], rate: u32 [1_000..=u32::MAX] },
+        FarLink = "far-link" {
+            node: Victim,
+            delay: Duration [SHORT],
+            rate: u32 [1_000..=u32::MAX],
+        },
         /// A Byzantine peer connects to the `node`, and sends a `kind` of lies. Some kinds use the
         /// certificate of a `member`.
         Liar = "liar" { node: Victim, member: Victim, kind: u32 [0..=15] },

@@ -95,7 +95,10 @@ macro_rules! words {
             fn parse(word: &str) -> Result<$words, String> {
                 match word {
                     $($name => Ok($words::$word),)*
-                    _ => Err(format!("{word:?} is not understood: say {}", [$($name),*].join(", "))),
+                    _ => {
+                        let words = [$($name),*].join(", ");
+                        Err(format!("{word:?} is not understood: say {words}"))
+                    }
                 }
             }
 

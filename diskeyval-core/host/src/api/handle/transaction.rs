@@ -407,7 +407,7 @@ fn attempt<T, E: From<Error>>(
     };
     let result = body(&mut transaction);
     let Transaction { state, footprint, missing, mistake, .. } = transaction;
-    // The size of a range depends on the store, and a run on a state that is not final proves nothing.
+    // The size of a range depends on the store, and only a final state shows what the call does.
     if let Some(why) = &mistake
         && !matches!(why, Refusal::TooLarge { .. })
         && !state.is_tentative()
