@@ -174,7 +174,7 @@ fn an_invalid_schedule_is_refused_with_a_remedy() {
         ("empty", "", "nothing in it"),
         ("other", "hello", "line 1: a schedule begins with the line `diskeyval schedule 2`"),
         ("word", "$\nnodes 3\ncluster 3", "line 3: `cluster 3` is not understood"),
-        ("torn", "$\nnodes 3\nat 1s crash n1", "line 3: `crash n1` is nothing that can be done"),
+        ("torn", "$\nnodes 3\nat 1s crash n1", "line 3: the form of this fault is `crash n1 for"),
         ("fault", "$\nat 1s crahs n1 for 1s", "line 2: there is no fault \"crahs\""),
         (
             "verb",

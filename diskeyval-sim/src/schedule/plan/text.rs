@@ -256,7 +256,7 @@ impl Plan {
             }
         };
         let mut plan = Plan { setting: Setting::plain(3), steps: Vec::new() };
-        let (mut core, mut later) = (None, Vec::new());
+        let (mut core, mut later, mut steps) = (None, Vec::new(), Vec::new());
         for (line, words) in lines {
             let words: Vec<&str> = words.split_whitespace().collect();
             let read = match words.as_slice() {
@@ -274,7 +274,7 @@ impl Plan {
                     .split_first()
                     .and_then(|(name, rest)| ExtraSetting::parse(name, rest))
                 {
-                    Some(extra) => extra.map(|extra| plan.steps.push(extra.step())),
+                    Some(extra) => extra.map(|extra| steps.push((line, extra.step()))),
                     None => read_setting(&mut plan.setting, words),
                 },
             };
@@ -290,12 +290,13 @@ impl Plan {
                 _ => read_fault(&words).map(What::Fault),
             };
             let step = parse_span(at).and_then(|at| Ok(Step { at, what: what? }));
-            plan.steps.push(step.map_err(|why| ParseError { line, why })?);
+            steps.push((line, step.map_err(|why| ParseError { line, why })?));
         }
         // The number of nodes is not checked yet.
         let all = 0..plan.setting.nodes.min(diskeyval_core::MAX_MEMBERS);
         plan.setting.core = core.unwrap_or_else(|| all.collect());
-        plan.steps.small_sort_by_key(|step| step.at);
+        steps.small_sort_by_key(|(line, step)| (step.at, *line));
+        plan.steps = steps.into_iter().map(|(_, step)| step).collect();
         let whole = |why| ParseError { line: 0, why };
         plan.check().map_err(whole)?;
         plan.simplify_fallbacks();
