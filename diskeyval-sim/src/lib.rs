@@ -7,7 +7,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 // The modules that users compile have some functions that only the gated ones call.
-#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unreachable_pub, unused_imports))]
 
 // Each folder uses only those above it.
 #[cfg(feature = "testing")]
