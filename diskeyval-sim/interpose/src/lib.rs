@@ -128,9 +128,13 @@ pub fn on_fresh_thread<T>(seed: u64, call: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Sets the clocks of this thread, if it is simulated.
-pub fn set_clocks(clocks: Clocks) {
-    with_sources(|sources| (sources.clocks, sources.reads) = (clocks, 0));
+/// Sets the clocks of this thread, if it is simulated. Returns the former ones.
+pub fn set_clocks(clocks: Clocks) -> Clocks {
+    let set = |sources: &mut Sources| {
+        sources.reads = 0;
+        std::mem::replace(&mut sources.clocks, clocks)
+    };
+    with_sources(set).unwrap_or(clocks)
 }
 
 /// Returns the sources for a thread that works in the place of this one.

@@ -91,6 +91,27 @@ fn a_wrong_date_is_that_of_one_machine_and_leaves_its_instants_alone() {
 }
 
 #[test]
+fn a_destructor_sees_the_clocks_of_its_process() {
+    let lives = Rc::new(RefCell::new(Vec::new()));
+    let of_test = lives.clone();
+    let outcome = run("hostile 3s\nat 2s crash n1 for 100ms", |cluster| async move {
+        cluster.on_each_node(move |node: Node| {
+            let lives = of_test.clone();
+            async move {
+                let note = |began: Instant| lives.borrow_mut().push(began.elapsed().as_secs());
+                let _guard = std::mem::DropGuard::new(Instant::now(), note);
+                loop {
+                    node.sleep(S / 10).await;
+                }
+            }
+        });
+        cluster.recovered().await;
+    });
+    assert!(outcome.passed(), "{outcome}");
+    assert_eq!(lives.borrow()[0], 1, "its last step was just before 2 s");
+}
+
+#[test]
 fn a_task_that_waits_for_its_clock_without_awaiting_ends() {
     let outcome = in_a_task(|| {
         let (began, span) = (Instant::now(), S / 1000);

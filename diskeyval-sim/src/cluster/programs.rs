@@ -93,7 +93,7 @@ impl World<'_> {
                     self.check(|checker| checker.transaction_ended(&place.to_string(), &sighting));
                 }
                 Instruction::Covered(name) => self.coverage.count(name),
-                Instruction::Count(answer) => self.coverage.calls.count(&answer),
+                Instruction::Count(answer) => self.coverage.calls.count(self.now, &answer),
                 Instruction::Exit { place, waits_for_node } => {
                     self.undo_in(Duration::ZERO, Undo::MainReturned { place, waits_for_node })
                 }
@@ -128,7 +128,7 @@ impl World<'_> {
                 }
                 Instruction::HasRead { place, ticket, request, answer } => {
                     self.trace_request(place.number(), place, ticket, &request);
-                    self.coverage.calls.count(&answer);
+                    self.coverage.calls.count(self.now, &answer);
                     self.see_answer_of_handle(place, ticket, &request, &answer);
                 }
             }
@@ -292,7 +292,7 @@ impl World<'_> {
 
     /// Counts an answer to the program, and shows it to the faults.
     pub(super) fn see_answer(&mut self, ticket: Ticket, answer: &Answer) {
-        self.coverage.calls.count(answer);
+        self.coverage.calls.count(self.now, answer);
         self.follow_write(ticket, answer);
         self.follow_late_writes(ticket, answer);
     }

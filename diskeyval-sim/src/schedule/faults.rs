@@ -72,7 +72,7 @@ faults! {
     LostClients = "lost-clients": "A node loses its connections to clients outside the cluster.",
     PausedClient = "paused-client": "A client outside the cluster is paused, perhaps for longer than its session lives, or its process is replaced by the next one.",
     Renew = "renew": "The certificates of nodes are renewed: each replaces its connections, while the former ones stay in use.",
-    WrongDate = "wrong-date": "The date of a machine is off by up to two days, while its monotonic clock is right. Only programs notice.",
+    WrongDate = "wrong-date": "The date of a machine is off by up to 56 hours, while its monotonic clock is right. Only programs notice.",
     StaysAway = "stays-away": "A minority of the nodes starts late, or stays down or cut off after the other faults have ended.",
 }
 

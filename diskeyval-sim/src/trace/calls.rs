@@ -4,7 +4,7 @@ use core::fmt;
 
 use diskeyval_core::{Answer, Error, Refusal};
 
-use super::observe::{Rule, Violation};
+use super::observe::{Rule, Time, Violation};
 
 /// How the reads, writes and leases of a program have ended. A transaction or a lock makes several.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    pub(crate) fn count(&mut self, answer: &Answer) {
+    pub(crate) fn count(&mut self, at: Time, answer: &Answer) {
         let error = match answer {
             Answer::Written(result) => result.as_ref().err(),
             Answer::Batched(result) => result.as_ref().err(),
@@ -46,7 +46,9 @@ impl Calls {
                 self.refused += 1;
                 if let Some(variant) = mistake(why) {
                     self.mistakes += 1;
-                    self.first_mistake.get_or_insert_with(|| format!("`{variant}`: {why}"));
+                    self.first_mistake.get_or_insert_with(|| {
+                        format!("`{variant}` at {:.3?}: {why}", at.since(Time(0)))
+                    });
                 }
             }
         }
@@ -56,7 +58,7 @@ impl Calls {
     pub(crate) fn check(&self) -> Result<(), Violation> {
         let Some(first) = &self.first_mistake else { return Ok(()) };
         let what = format!(
-            "the program has made a call that no state of the store accepts, {first}. Invalid \
+            "the program has made an invalid call, which no retry can mend: {first}. Invalid \
              calls: {}. If the test means to make them, allow that with \
              `Builder::without([\"P3\"])`",
             self.mistakes

@@ -27,7 +27,7 @@ pub(crate) const OTHER_VALUES: &str = cfg_select! {
 mod real {
     use core::time::Duration;
 
-    #[expect(dead_code, reason = "nothing reads these clocks")]
+    #[derive(Clone, Copy, Default)]
     pub(crate) struct Clocks {
         pub(crate) monotonic: Duration,
         pub(crate) date: Duration,
@@ -39,7 +39,9 @@ mod real {
         call()
     }
 
-    pub(crate) fn set_clocks(_: Clocks) {}
+    pub(crate) fn set_clocks(clocks: Clocks) -> Clocks {
+        clocks
+    }
 
     pub(crate) fn fork() -> Option<Sources> {
         None

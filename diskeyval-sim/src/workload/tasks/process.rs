@@ -48,8 +48,8 @@ pub(crate) struct Process {
     /// Made when the process first runs.
     tokio: Option<Runtime>,
     has_run: bool,
-    /// What `Instant` shows to libraries. Unlike the clock of the process, it never steps back.
-    monotonic: Duration,
+    /// What libraries see. Unlike the clock of the process, their `Instant` never steps back.
+    clocks: Clocks,
     /// For when the last timer was set, by the clock of the process, and when it fires.
     wakes_at: Option<(Instant, Time)>,
     /// It goes on at once, or as soon as it is no longer paused.
@@ -75,7 +75,7 @@ impl Process {
             is_ended_by_library: false,
             tokio: None,
             has_run: false,
-            monotonic: Duration::ZERO,
+            clocks: Clocks::default(),
             wakes_at: None,
             is_scheduled: false,
             calls: BTreeMap::new(),
@@ -109,6 +109,7 @@ impl Process {
         Remains {
             tasks: core::mem::take(&mut self.tasks),
             tokio: self.tokio.take(),
+            clocks: self.clocks,
             executor: self.executor.clone(),
         }
     }
@@ -117,7 +118,13 @@ impl Process {
     fn exit(&mut self, hands: &mut Hands<'_, '_>) {
         let tasks =
             self.tasks.extract_if(.., |running| running.task.role != Role::Library).collect();
-        Remains { tasks, tokio: self.tokio.take(), executor: self.executor.clone() }.clear(drop);
+        Remains {
+            tasks,
+            tokio: self.tokio.take(),
+            clocks: self.clocks,
+            executor: self.executor.clone(),
+        }
+        .clear(drop);
         self.start_ending();
         // After a signal, the guard keeps a real process alive until its node has ended.
         let waits_for_node = self.has(Role::Library);
@@ -173,8 +180,10 @@ impl Process {
         let Hands { conditions, now, .. } = *hands;
         let mut system = self.context.system();
         system.time_of_day = conditions.time_of_day(self.place, now);
-        self.monotonic = self.monotonic.max(Duration::from_nanos(self.handle.now().as_nanos()));
-        libraries::set_clocks(Clocks { monotonic: self.monotonic, date: system.time_of_day });
+        let monotonic = Duration::from_nanos(self.handle.now().as_nanos());
+        self.clocks.monotonic = self.clocks.monotonic.max(monotonic);
+        self.clocks.date = system.time_of_day;
+        libraries::set_clocks(self.clocks);
         if !core::mem::replace(&mut self.has_run, true) {
             system.random = u128::from(conditions.seed) << 64
                 ^ u128::from(self.place.number()) << 48

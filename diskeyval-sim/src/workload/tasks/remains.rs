@@ -8,6 +8,7 @@ use super::Executor;
 use super::runtime::Runtime;
 use super::task::Running;
 use crate::workload::caught;
+use crate::workload::libraries::{self, Clocks};
 
 thread_local!(static HAS_CRASHED: Cell<bool> = const { Cell::new(false) });
 
@@ -23,6 +24,8 @@ pub fn has_crashed() -> bool {
 pub(super) struct Remains {
     pub(super) tasks: Vec<Running>,
     pub(super) tokio: Option<Runtime>,
+    /// As the process last saw them.
+    pub(super) clocks: Clocks,
     pub(super) executor: Rc<Executor>,
 }
 
@@ -30,11 +33,13 @@ impl Remains {
     /// Runs the destructors. The tasks that they spawn never run.
     pub(super) fn clear(&mut self, dispose: fn(Running)) {
         let of_others = self.executor.spawned.take();
+        let other_clocks = libraries::set_clocks(self.clocks);
         let tokio = self.tokio.take().map(Runtime::shut_down);
         let _entered = tokio.as_ref().map(tokio::runtime::Handle::enter);
         self.tasks.drain(..).for_each(dispose);
         while !self.executor.spawned.take().is_empty() {}
         self.executor.spawned.replace(of_others);
+        libraries::set_clocks(other_clocks);
     }
 }
 
