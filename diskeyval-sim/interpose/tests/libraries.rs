@@ -1,5 +1,6 @@
 //! With the feature `libraries`, a simulated program takes its time and randomness from the seed.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
+#![expect(clippy::disallowed_methods, reason = "libraries read the date")]
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashSet};

@@ -125,8 +125,14 @@ fn a_stored_schedule_has_every_fault() {
     let (ran, notes) = replay("every-fault.schedule");
     let name = "every-fault.schedule";
     // Changes of the members, and clients outside the cluster, have their own schedules. A minority
-    // stays away by a setting.
-    let others = [Fault::StaysAway, Fault::Reshape, Fault::LostClients, Fault::PausedClient];
+    // stays away by a setting, and only programs notice a wrong date.
+    let others = [
+        Fault::StaysAway,
+        Fault::WrongDate,
+        Fault::Reshape,
+        Fault::LostClients,
+        Fault::PausedClient,
+    ];
     for fault in Fault::ALL.iter().filter(|fault| !others.contains(fault)) {
         comes_to(name, &ran, &[&format!("fault: {fault}")]);
     }

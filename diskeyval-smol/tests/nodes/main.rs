@@ -18,6 +18,7 @@ mod simulated_calls;
 mod simulated_clients;
 mod simulated_processes;
 mod simulated_proptest;
+mod simulated_refusals;
 mod simulated_service;
 mod simulated_stories;
 mod simulated_tokio;

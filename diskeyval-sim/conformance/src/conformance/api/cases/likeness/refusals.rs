@@ -4,15 +4,11 @@
 //!
 //! | Variants | Reason |
 //! |---|---|
-//! | `NotAdmitted`, `Damaged`, `Halted` | They are states of one node. A client tries the other nodes, and ends with `NoQuorum`. |
+//! | `NotAdmitted`, `Damaged`, `Halted`, `SessionEnded` | They are states of one node. A client tries the other nodes, and ends with `NoQuorum`. |
 //! | `NotTransferred`, `MembershipBusy`, `NotChanged`, `NothingToRecover`, `NotInitialized` | Only nodes have these calls. |
 //! | `AccessDenied`, `NotFetched`, `ByNode` | Only clients have permissions, fetch keys, and get reasons as text. |
 //! | `Blocked` | The handle gives it for its own thread, so no node sends it. |
-//! | `DiskFull`, `NoRoom` | Both can meet them, but only root could give a node a disk to fill. |
-//! | `NotYet` | Both can meet it, but only beside a member that lacks a level of the log. |
-//! | `SessionEnded` | Both can meet it, but only if a session ends while a write is on its way. |
-//!
-//! The tests of `transport/coded.rs` in the engine send the last four as a node does.
+//! | `DiskFull`, `NoRoom` | Only root could give a real node a disk to fill, so `simulated_refusals.rs` of the smol adapter compares them. |
 
 use std::time::Duration;
 
@@ -69,6 +65,7 @@ pub(super) async fn clients_get_the_same_variants(fixture: &Fixture<'_>) {
         assert_eq!(refused(store.get("k").await), Refusal::Stopped);
     }
     small_limits_give_the_same_variants(fixture).await;
+    locks_after_a_restore_give_the_same_variant(fixture).await;
 }
 
 /// The limits are those of the nodes. A client has its own, which are not reached here.
@@ -91,6 +88,21 @@ async fn small_limits_give_the_same_variants(fixture: &Fixture<'_>) {
             each(writes, async |write| write.await.err()).await
         };
         until_refused_as("Overloaded", flood).await;
+    }
+    client.end().await;
+    end_all(&cluster.nodes).await;
+}
+
+async fn locks_after_a_restore_give_the_same_variant(fixture: &Fixture<'_>) {
+    let access = ClientAccess::to_write("web").expect("a good name");
+    let mut cluster = Cluster::new(fixture, std::slice::from_ref(&access)).await;
+    cluster.restore(access).await;
+    let client = cluster.client("web");
+    let stores: [Store<()>; 2] = [cast(&cluster.nodes[0]), cast(&client)];
+    for store in &stores {
+        store.set("k", "v").await.expect("it serves");
+        let lock = async || vec![store.lock_timeout("job", SHORT * 10, SHORT).await.err()];
+        until_refused_as("NotYet", lock).await;
     }
     client.end().await;
     end_all(&cluster.nodes).await;
