@@ -1,6 +1,5 @@
 //! The manual lists every outcome of a call, and a program meets each one that the list promises.
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Mutex, MutexGuard};
@@ -14,12 +13,12 @@ const S: Duration = Duration::from_secs(1);
 
 static SEEN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-fn seen() -> MutexGuard<'static, BTreeSet<String>> {
+fn outcomes() -> MutexGuard<'static, BTreeSet<String>> {
     SEEN.lock().expect("no panic")
 }
 
 fn see(outcome: &str, has_occurred: bool) {
-    seen().extend(has_occurred.then(|| outcome.into()));
+    outcomes().extend(has_occurred.then(|| outcome.into()));
 }
 
 fn first_word(text: &str) -> String {
@@ -126,7 +125,7 @@ fn reach(sim: &Sim, mut missing: BTreeSet<String>) {
     assert!(!missing.is_empty(), "the manual has no such row");
     for seed in 0..300 {
         sim.assert_clean(seed..seed + 1, || Test::new(calls_everything));
-        missing.retain(|outcome| !seen().contains(outcome));
+        missing.retain(|outcome| !outcomes().contains(outcome));
         if missing.is_empty() {
             return;
         }
@@ -138,7 +137,7 @@ fn reach(sim: &Sim, mut missing: BTreeSet<String>) {
 fn default_runs_reach_every_outcome_that_needs_no_person() {
     reach(&Sim::builder().build().expect("possible"), listed("| by default |"));
     let at_quota = listed("`Builder::full_quota` |");
-    assert!(std::mem::take(&mut *seen()).is_disjoint(&at_quota));
+    assert!(std::mem::take(&mut *outcomes()).is_disjoint(&at_quota));
     reach(&Sim::builder().full_quota(true).build().expect("possible"), at_quota);
 }
 
