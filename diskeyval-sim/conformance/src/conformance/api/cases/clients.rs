@@ -4,7 +4,7 @@ use std::assert_matches;
 use std::time::Duration;
 
 use diskeyval_core::host::certs::{Authority, Issued};
-use diskeyval_core::host::{Added, Swap, WatchEvent, read_backup, restore, save_backup};
+use diskeyval_core::host::{Added, Swap, WatchEvent};
 use diskeyval_core::{
     Batch, ClientAccess, ClientConfig, Config, Expect, Expiry, KeyRange, Op, Outcome, Read,
     Refusal, Scan, Tls,
@@ -45,20 +45,6 @@ impl<'f> Cluster<'f> {
         let is_done = async |node: &Node| node.batch(Op::set("first", "1")).await.is_ok();
         until("the cluster takes batches", async || is_done(&nodes[0]).await).await;
         Cluster { fixture, authority, nodes }
-    }
-
-    /// Replaces the nodes by one that is restored from their backup.
-    pub(super) async fn restore(&mut self, access: ClientAccess) {
-        let (file, dir) = (self.fixture.dir("backup"), self.fixture.dir("n1"));
-        let backup = self.nodes[0].backup(Read::Linearizable).await.expect("it serves");
-        save_backup(backup, &file).expect("it is saved");
-        end_all(&self.nodes).await;
-        let mut config = self.fixture.durable("n1");
-        let backup = read_backup(&file).expect("a backup");
-        restore(backup, &dir, config.node_id.clone(), 0).expect("it is restored");
-        let issued = self.authority.issue_node(&config.node_id).expect("a certificate");
-        (config.tls, config.clients) = (Some(tls(&self.authority, issued)), vec![access]);
-        self.nodes = vec![self.fixture.alone(config).await];
     }
 
     pub(super) fn client(&self, name: &str) -> Client {

@@ -9,6 +9,7 @@
 //! | `AccessDenied`, `NotFetched`, `ByNode` | Only clients have permissions, fetch keys, and get reasons as text. |
 //! | `Blocked` | The handle gives it for its own thread, so no node sends it. |
 //! | `DiskFull`, `NoRoom` | Only root could give a real node a disk to fill, so `simulated_refusals.rs` of the smol adapter compares them. |
+//! | `NotYet` | Calls for locks wait through it or return `None`, and every supported release has all levels of the log. |
 
 use std::time::Duration;
 
@@ -65,7 +66,6 @@ pub(super) async fn clients_get_the_same_variants(fixture: &Fixture<'_>) {
         assert_eq!(refused(store.get("k").await), Refusal::Stopped);
     }
     small_limits_give_the_same_variants(fixture).await;
-    locks_after_a_restore_give_the_same_variant(fixture).await;
 }
 
 /// The limits are those of the nodes. A client has its own, which are not reached here.
@@ -88,21 +88,6 @@ async fn small_limits_give_the_same_variants(fixture: &Fixture<'_>) {
             each(writes, async |write| write.await.err()).await
         };
         until_refused_as("Overloaded", flood).await;
-    }
-    client.end().await;
-    end_all(&cluster.nodes).await;
-}
-
-async fn locks_after_a_restore_give_the_same_variant(fixture: &Fixture<'_>) {
-    let access = ClientAccess::to_write("web").expect("a good name");
-    let mut cluster = Cluster::new(fixture, std::slice::from_ref(&access)).await;
-    cluster.restore(access).await;
-    let client = cluster.client("web");
-    let stores: [Store<()>; 2] = [cast(&cluster.nodes[0]), cast(&client)];
-    for store in &stores {
-        store.set("k", "v").await.expect("it serves");
-        let lock = async || vec![store.lock_timeout("job", SHORT * 10, SHORT).await.err()];
-        until_refused_as("NotYet", lock).await;
     }
     client.end().await;
     end_all(&cluster.nodes).await;
