@@ -124,7 +124,7 @@ kinds! {
 }
 
 impl ExtraSetting {
-    /// Returns `true` if it asks for a part of a run that lies behind the feature `simulator`.
+    /// Returns `true` if it asks for a part of a run that needs the feature `simulator`.
     pub(crate) fn needs_exercises(self) -> bool {
         match self {
             ExtraSetting::Discovery { scenario, .. } => scenario != Scenario::Rollout,

@@ -123,7 +123,7 @@ impl Caller {
             Refusal::NotApplied { .. } | Refusal::BadBatch { .. } | Refusal::NotFetched,
         ) = error
         {
-            self.blame(Rule::H19, &format!("makes a valid call, and is told: {error}"));
+            self.blame(Rule::H19, &format!("makes a valid call, which fails: {error}"));
         }
     }
 
