@@ -28,12 +28,19 @@ pub mod store {
     pub use diskeyval_host::store::{Adapter, Events, Pending, Store, Typed, kind};
 }
 
+/// Ready-made parts: a rate limit, a queue, a consumer, periodic jobs and a semaphore.
+pub mod parts {
+    pub use diskeyval_host::parts::{
+        Allowance, Consumer, Entries, Every, Job, Limiter, Permit, Queue, Semaphore, Tick,
+    };
+}
+
 // What programs see through an adapter.
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable,
-    Recovered, RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction,
-    TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit, read_backup, restore,
-    restore_named, save_backup,
+    Recovered, RenewalError, ScanStream, StartError, StoreConfig, Swap, TooManyWatchers,
+    Transaction, TypedPage, TypedUpdate, Watch, WatchEvent, openmetrics, raise_file_limit,
+    read_backup, restore, restore_named, save_backup,
 };
 
 // The handle, and what its calls and those of a store return.

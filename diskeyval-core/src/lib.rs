@@ -38,6 +38,7 @@ pub use diskeyval_proto::{
     Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole,
     MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Origin, Outcome,
     Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Request,
-    Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls,
-    TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity, is_lock_key, storage,
+    Scan, Secret, Seed, Settings, Standing, Status, StorageFault, TTLS, Term, Ticket, Timer,
+    Timestamp, Tls, TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity,
+    is_lock_key, storage,
 };

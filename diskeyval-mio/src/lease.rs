@@ -44,6 +44,12 @@ impl Lease {
     }
 }
 
+impl From<Lease> for host::Lease {
+    fn from(lease: Lease) -> host::Lease {
+        lease.0
+    }
+}
+
 impl From<&Lease> for Expiry {
     fn from(lease: &Lease) -> Expiry {
         Expiry::Lease(lease.id())

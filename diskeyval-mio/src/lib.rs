@@ -15,16 +15,17 @@
 //!
 //! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this
 //! program on a laptop. [A program with a lock and a clean stop](#diskeyval-mio) follows this
-//! overview, of which most programs need only the first four rows.
+//! overview, of which most programs need only the first five rows.
 //!
 //! | Task | Items |
 //! |---|---|
 //! | Start a node, or connect to one | [`Node`] with a [`Config`]; [`Client`] with a [`ClientConfig`]. [`Store`] has the methods of both; [`AnyStore`] is either, by a [`StoreConfig`] |
 //! | Write and read | [`Commit`], [`Deleted`], [`Expect`] → [`Swap`], [`Added`], [`Versioned`], [`Read`], [`Typed`]; [`Error`] |
 //! | Locks, elections, expiring keys | [`Lock`], [`Campaign`], [`Lease`], [`Expiry`]; [`Holder`], [`HolderWatcher`] |
+//! | Limits, jobs and feeds | [`Limiter`] → [`Allowance`]; [`Queue`] → [`Job`]; [`Every`] → [`Tick`]; [`Consumer`] → [`Entries`]; [`Semaphore`] → [`Permit`]; [`Timestamp`] |
 //! | Configuration and flags | [`Mirror`] → [`MirrorView`] |
 //! | Several keys at once | [`Transaction`]; [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
-//! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
+//! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`], [`ScanStream`]; [`View`] |
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
 //! | End at SIGTERM | [`Store::end_on_signals`] → [`SignalGuard`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
@@ -69,7 +70,9 @@ mod mirror;
 mod net;
 mod notifier;
 mod own_loop;
+mod parts;
 mod pending;
+mod scan_stream;
 mod signals;
 mod sync;
 mod threads;
@@ -87,9 +90,10 @@ pub use diskeyval_core::{
     Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, IntoBytes, KeyRange, LeaseId,
     Limits, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
     Op, OpResult, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis,
-    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
-    Versioned, View, explain, is_lock_key, storage,
+    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, TTLS, Term, Timestamp, Tls,
+    TlsFiles, Update, Versioned, View, explain, is_lock_key, storage,
 };
+pub use diskeyval_host::parts::Allowance;
 pub use diskeyval_host::{
     Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recoverable,
     Recovered, RenewalError, StartError, StoreConfig, Swap, TooManyWatchers, Transaction,
@@ -103,7 +107,9 @@ pub use lease::{Campaign, Lease, Lock};
 pub use mirror::{HolderWatcher, Mirror};
 pub use notifier::SubscriptionId;
 pub use own_loop::Driver;
+pub use parts::{Consumer, Entries, Every, Job, Limiter, Permit, Queue, Semaphore, Tick};
 pub use pending::Pending;
+pub use scan_stream::ScanStream;
 pub use signals::SignalGuard;
 pub use store::{AnyStore, Client, Node, Store, kind};
 pub use typed::Typed;
@@ -117,6 +123,7 @@ mod readme {}
 /// Compiles and runs the examples of the manual.
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
 #[doc = include_str!("../../docs/src/api.md")]
+#[doc = include_str!("../../docs/src/parts.md")]
 #[doc = include_str!("../../docs/src/recipes-ranges.md")]
 #[doc = include_str!("../../docs/src/service.md")]
 #[doc = include_str!("../../docs/src/configuration.md")]

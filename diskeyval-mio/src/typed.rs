@@ -7,7 +7,7 @@ use diskeyval_core::host::store::Typed as Async;
 use diskeyval_core::host::{
     Commit, Deleted, Swap, Transaction, TypedPage, TypedUpdate, Watch, wait,
 };
-use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
+use diskeyval_core::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned, View};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -166,6 +166,11 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         key: impl IntoBytes,
     ) -> Result<Option<T>, Error> {
         self.0.get_in(transaction, key)
+    }
+
+    /// Returns the value of a key in a view. [Details](Async::get_from)
+    pub fn get_from(&self, view: &View, key: impl AsRef<[u8]>) -> Result<Option<T>, Error> {
+        self.0.get_from(view, key)
     }
 
     /// Returns the keys and values of a range in a [transaction](crate::Store::transaction).

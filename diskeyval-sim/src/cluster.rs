@@ -144,8 +144,12 @@ impl<G: Guests> State<G> {
     pub(crate) fn new(plan: &Plan, mut guests: G) -> State<G> {
         let Setting { delay, torn, buffer, election_timeout, .. } = plan.setting;
         let (variants, steps) = (Variants::of(plan), Vec::from_iter(active_steps(plan).cloned()));
+        let mut conduct = Conduct::new(election_timeout, options::handover(&variants));
+        if variants.is_new() {
+            conduct.upgrades.begins_new();
+        }
         State {
-            conduct: Conduct::new(election_timeout, options::handover(&variants)),
+            conduct,
             setting: Unhashed(plan.setting.clone()),
             variants: Unhashed(variants),
             kinds_of_keys: steps.iter().any(aims::is_aimed_at_writer).then(Vec::new),

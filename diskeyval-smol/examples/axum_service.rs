@@ -5,7 +5,7 @@
 //! DISKEYVAL_ALONE=true cargo run -p diskeyval-smol --example axum_service
 //! id=$(curl -s 127.0.0.1:3000/login -d ada)
 //! curl -X POST 127.0.0.1:3000/seats/7 -H "authorization: Bearer $id"   # seat 7 is yours
-//! curl 127.0.0.1:3000/revenue                                          # 50, a second later
+//! curl 127.0.0.1:3000/revenue                                          # 50
 //! # The same code in the simulator:
 //! cargo test -p diskeyval-smol --example axum_service --config docs/simulated/config.toml
 //! ```
@@ -20,16 +20,12 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header::AUTHORIZATION};
 use axum::response::{IntoResponse, Response};
 use axum::{Router, routing::get, routing::post};
-use diskeyval_smol::{
-    Added, Config, Error, Expect, KeyRange, Lock, Mirror, Node, Op, Read, Refusal, Typed,
-};
+use diskeyval_smol::{Config, Error, Limiter, Mirror, Node, Op, Queue, Refusal, Typed};
 use serde::{Deserialize, Serialize};
 use tokio::{net::TcpListener, time};
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-/// If a replica dies, another one has its lock after this time.
-const TTL: Duration = Duration::from_secs(10);
 const SESSION: Duration = Duration::from_secs(30 * 60);
 /// How long the requests under way may take after SIGTERM.
 const DRAIN: Duration = Duration::from_secs(5);
@@ -61,6 +57,9 @@ async fn run(
     let shop = Shop {
         sessions: node.typed_json().with_expiry(SESSION),
         flags: Arc::default(),
+        logins: node.limiter("logins/", 10, Duration::from_secs(60)),
+        // No sale may be given up.
+        sales: node.queue("sales/").attempts(u32::MAX),
         node: node.clone(),
     };
     let routes = Router::new()
@@ -72,8 +71,8 @@ async fn run(
                 Answer::Ok(shop.node.counter("revenue").await?.to_string())
             }),
         )
-        // The node renews the locks of a hung executor, so only a restart frees them. This needs no
-        // majority: a restart brings none back.
+        // The node renews the claims of a hung executor, so only a restart frees them. This needs
+        // no majority: a restart brings none back.
         .route("/live", get(async || ()))
         .route(
             "/ready",
@@ -86,7 +85,7 @@ async fn run(
         let flags =
             node.with_timeout(Duration::from_secs(3600)).typed_json().mirror("flags/").await?;
         shop.flags.get_or_init(|| flags);
-        keep_books(&node).await
+        keep_books(&shop.sales).await
     };
     let drained = async {
         signals.wait().await;
@@ -99,7 +98,7 @@ async fn run(
         () = drained => {}
         worked = work => worked?,
     }
-    // The work has stopped, and its lock is dropped. This hands the vote over.
+    // The work has stopped, and its job is dropped. This hands the vote over.
     node.end().await;
     Ok(())
 }
@@ -109,6 +108,8 @@ struct Shop {
     node: Node,
     sessions: Typed<'static, Session>,
     flags: Arc<OnceLock<Mirror<bool>>>,
+    logins: Limiter,
+    sales: Queue,
 }
 
 impl Shop {
@@ -126,9 +127,7 @@ struct Session {
 }
 
 async fn log_in(shop: State<Shop>, user: String) -> Answer<String> {
-    let attempts =
-        shop.node.add_expiring(format!("logins/{user}"), 1, Duration::from_secs(60)).await?;
-    if !matches!(attempts, Added::Value { value: ..=10, .. }) {
+    if !shop.logins.try_acquire(user.clone(), 1).await?.is_granted() {
         return Err(Failure(StatusCode::TOO_MANY_REQUESTS, "try again in a minute"));
     }
     // A real service checks a password here.
@@ -153,36 +152,19 @@ async fn buy(shop: State<Shop>, Path(seat): Path<u32>, headers: HeaderMap) -> An
             Some(_) => return Err(Failure(StatusCode::CONFLICT, "the seat is sold")),
             None => tx.set(format!("seat/{seat}"), &session.user),
         }
-        tx.set(format!("unbooked/{seat}"), "");
+        shop.sales.push_in(tx, seat.to_string());
         Ok(shop.sessions.set_in(tx, &key, &Session { last_seat: Some(seat), ..session })?)
     });
     purchase.await.map(|()| format!("seat {seat} is yours"))
 }
 
-/// One replica at a time books the sales.
-async fn keep_books(node: &Node) -> Result<(), Error> {
-    let mut campaign = node.campaign("books", TTL);
-    while let Some(lock) = campaign.next().await.transpose()? {
-        while !lock.wait_lost(Duration::from_secs(1)).await {
-            if let Err(error) = book_sales(node, &lock).await {
-                tracing::warn!(%error, "the sales are booked later");
-            }
+/// Books each sale once, at whichever replica takes it.
+async fn keep_books(sales: &Queue) -> Result<(), Error> {
+    loop {
+        if let Err(error) = sales.next().await?.ack([Op::add("revenue", PRICE)]).await {
+            tracing::warn!(%error, "the sale is booked, or returns");
         }
     }
-    Ok(())
-}
-
-async fn book_sales(node: &Node, lock: &Lock) -> Result<(), Error> {
-    // One page is enough: the next round finds the sales that are left.
-    for (key, sale) in node.scan(KeyRange::prefix("unbooked/"), Read::Linearizable).await?.pairs {
-        // A former holder changes nothing. The revision makes it safe to repeat this after
-        // `Unknown`.
-        let once = Op::delete(key).only_if(Expect::Revision(sale.revision));
-        if !node.batch([lock.check(), once, Op::add("revenue", PRICE)]).await?.applied {
-            break;
-        }
-    }
-    Ok(())
 }
 
 type Answer<T> = Result<T, Failure>;
@@ -222,6 +204,9 @@ mod tests {
 
     use super::*;
 
+    /// The job of a replica that has died returns after this time.
+    const TTL: Duration = Duration::from_secs(10);
+
     /// The owners of seats, as the customers were told. It survives crashes.
     type Owners = Rc<RefCell<BTreeMap<u128, String>>>;
 
@@ -259,7 +244,7 @@ mod tests {
             node.set("flags/closed", "true").await?;
             time::sleep(2 * TTL).await;
             Ok::<_, Error>((
-                node.count(KeyRange::prefix("seat/")).await?,
+                node.count(diskeyval_smol::KeyRange::prefix("seat/")).await?,
                 node.counter("revenue").await?,
             ))
         });

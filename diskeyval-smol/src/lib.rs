@@ -16,16 +16,17 @@
 //!
 //! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this
 //! program on a laptop. [A program with a lock and a clean stop](#diskeyval-smol) follows this
-//! overview, of which most programs need only the first four rows.
+//! overview, of which most programs need only the first five rows.
 //!
 //! | Task | Items |
 //! |---|---|
 //! | Start a node, or connect to one | [`Node`] with a [`Config`]; [`Client`] with a [`ClientConfig`]. [`Store`] has the methods of both; [`AnyStore`] is either, by a [`StoreConfig`] |
 //! | Write and read | [`Commit`], [`Deleted`], [`Expect`] → [`Swap`], [`Added`], [`Versioned`], [`Read`], [`Typed`]; [`Error`] |
 //! | Locks, elections, expiring keys | [`Lock`], [`Campaign`], [`Lease`], [`Expiry`]; [`Holder`], [`HolderWatcher`] |
+//! | Limits, jobs and feeds | [`Limiter`] → [`Allowance`]; [`Queue`] → [`Job`]; [`Every`] → [`Tick`]; [`Consumer`] → [`Entries`]; [`Semaphore`] → [`Permit`]; [`Timestamp`] |
 //! | Configuration and flags | [`Mirror`] → [`MirrorView`] |
 //! | Several keys at once | [`Transaction`]; [`Batch`] of [`Op`]s → [`BatchResult`], [`OpResult`] |
-//! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`]; [`View`] |
+//! | Scan | [`KeyRange`], [`Scan`] → [`Page`], [`TypedPage`], [`ScanStream`]; [`View`] |
 //! | Watch keys | [`Watch`] → [`Watcher`] → [`WatchEvent`], [`Update`], [`TypedUpdate`]; [`Position`] |
 //! | End at SIGTERM | [`Store::end_on_signals`] → [`SignalGuard`] |
 //! | Follow the node | [`Events`] → [`Notice`], [`Event`], [`Change`] |
@@ -76,13 +77,16 @@ pub use diskeyval_core::{
     Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, IntoBytes, KeyRange, LeaseId,
     Limits, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
     Op, OpResult, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis,
-    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term, Tls, TlsFiles, Update,
-    Versioned, View, explain, is_lock_key, storage,
+    RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, TTLS, Term, Timestamp, Tls,
+    TlsFiles, Update, Versioned, View, explain, is_lock_key, storage,
+};
+pub use diskeyval_host::parts::{
+    Allowance, Consumer, Entries, Every, Job, Limiter, Permit, Queue, Semaphore, Tick,
 };
 pub use diskeyval_host::store::{Events, Pending, Store, Typed};
 pub use diskeyval_host::{
     Added, BackupError, Campaign, Commit, Deleted, Holder, HolderWatcher, Lease, Lock, Mirror,
-    MirrorView, Notice, RecoverError, Recovered, RenewalError, SignalGuard, StartError,
+    MirrorView, Notice, RecoverError, Recovered, RenewalError, ScanStream, SignalGuard, StartError,
     StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent,
     Watcher, openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
 };

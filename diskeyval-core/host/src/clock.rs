@@ -82,8 +82,7 @@ impl Clock {
     }
 }
 
-/// Returns the time of day. Of the decisions of a node, only the first revision of a new cluster
-/// depends on it.
+/// Returns the time of day.
 #[expect(
     clippy::disallowed_methods,
     reason = "Redis commands, backups and the names of recordings have the time of day"

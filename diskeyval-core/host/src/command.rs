@@ -29,6 +29,7 @@ mod stream;
 mod syntax;
 mod table;
 pub mod text;
+mod time;
 mod undo;
 mod usage;
 

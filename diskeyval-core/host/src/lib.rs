@@ -19,6 +19,7 @@ mod error;
 mod fork;
 mod log;
 mod net;
+pub mod parts;
 mod ports;
 #[cfg(feature = "inspect")]
 pub mod simulation;
@@ -30,8 +31,8 @@ mod troubles;
 
 pub use api::handle::{
     Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView,
-    NodeInfo, NodeShared, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers,
-    Subscription, Transaction, Watcher, shut_down, wait, within, without_waiting,
+    NodeInfo, NodeShared, Pending, Promise, Published, ReadAnswer, Runtime, ScanStream, Sleep,
+    Subscribers, Subscription, Transaction, Watcher, shut_down, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};

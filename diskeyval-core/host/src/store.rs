@@ -10,6 +10,8 @@ mod keys;
 
 mod expiry;
 
+mod parts;
+
 mod batches;
 mod transactions;
 

@@ -327,8 +327,9 @@ impl ClientEngine {
 
     fn send_questions(&mut self) {
         while self.uplink.has_credit()
+            && let Some(release) = self.uplink.release()
             && let Some(question) =
-                self.questions.next_to_send(self.uplink.seen, &mut self.requests)
+                self.questions.next_to_send((self.uplink.seen, release), &mut self.requests)
         {
             self.uplink.send(question);
         }

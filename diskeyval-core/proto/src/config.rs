@@ -527,6 +527,7 @@ impl Config {
             own_address,
             announced,
             joins: self.join,
+            is_upgraded: false,
             bootstraps: self.bootstrap,
             peers,
             discovery: self
@@ -600,6 +601,8 @@ pub struct Settings {
     pub(crate) announced: Option<Address>,
     /// Joins an existing cluster, and never bootstraps one.
     pub(crate) joins: bool,
+    /// A new cluster begins at the level of the release before. Only the simulator sets this.
+    pub(crate) is_upgraded: bool,
     /// Needs no `init` to bootstrap a cluster.
     pub(crate) bootstraps: bool,
     /// The other initial members, sorted by id.

@@ -194,7 +194,10 @@ impl Engine {
         }
         // This turn has not raised the patience yet, so the first sleep of a machine counts for one
         // election timeout.
-        self.state.clock.advance(self.now, self.raft.patience(), self.state.kv.expiries());
+        let (patience, expiries) = (self.raft.patience(), self.state.kv.expiries());
+        if let Some(dropped) = self.state.clock.advance(self.now, patience, expiries) {
+            self.state.dates.on_dropped(dropped, self.now);
+        }
         if let Phase::Opening(opener) = &mut self.phase {
             self.has_begun = true;
             opener.opening.wake(self.now);
@@ -368,7 +371,10 @@ impl Engine {
             Input::Memory(usage) => self.on_memory_report(usage),
             Input::MemoryLimit(bytes) => self.on_memory_limit(bytes),
             Input::Volume(bytes) => self.disk.volume = Some(bytes),
-            Input::Date(date) => self.recovery.date = Some(date),
+            Input::Date(date) => {
+                self.recovery.date = Some(date);
+                self.state.dates.set_own(date, self.now);
+            }
             Input::Secrets(secrets) => self.own.description.secrets = secrets,
             Input::Disk { op, result } if is_damaged => self.disk_done_while_damaged(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
@@ -613,7 +619,10 @@ impl Engine {
         self.state.clock.pass_time_on(&self.settings, &mut self.raft, &self.state.kv);
         let before = self.raft.position();
         let moved = self.raft.settle();
-        let applied = self.apply_committed();
+        let mut applied = self.apply_committed();
+        if self.keep_calendar() {
+            applied = Advance::Other;
+        }
         self.snapshots.send(&mut self.raft, &self.state.kv);
         let answered = self.send_outgoing()
             || (self.observer.is_active() && self.observer.feed_can_advance(self.facts()));

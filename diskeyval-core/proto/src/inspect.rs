@@ -20,8 +20,8 @@ use crate::config::MAX_FRAME;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{ClientMessage, Failure, Frame, FrameDecoder, Service};
 use crate::types::{
-    Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, NodeId,
-    Payload, RaftRole, Seat, Term, Write,
+    Batch, Calendar, ClusterId, Command, Content, Date, Entry, EntryId, Incarnation, Index,
+    LeaseId, NodeId, Payload, RaftRole, Seat, Term, Write,
 };
 
 /// The consensus state of a node. It is cheap to get after every turn.
@@ -391,6 +391,17 @@ pub enum What {
     },
     /// The time in milliseconds. What is due by then expires.
     Tick(u64),
+    /// The calendar. All numbers are milliseconds.
+    Date {
+        /// The time from this entry on.
+        time: u64,
+        /// The part of it by which only keys age.
+        aged: u64,
+        /// The date, less the time.
+        epoch: i64,
+        /// How much later the date may be.
+        doubt: u64,
+    },
 }
 
 impl Said {
@@ -430,6 +441,9 @@ impl Said {
                 }
             }
             Payload::Tick(time) => What::Tick(time),
+            Payload::Date(Date { time, aged, calendar: Calendar { epoch, doubt } }) => {
+                What::Date { time, aged, epoch, doubt }
+            }
         };
         Some(Said { term: entry.term, what })
     }

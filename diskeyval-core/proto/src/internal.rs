@@ -65,6 +65,9 @@ pub mod pem {
     pub use crate::tls::pem::{certificates, private_key, unusable};
 }
 
+/// The number of the highest level that this program knows.
+pub const HIGHEST_LEVEL: u16 = crate::types::Level::HIGHEST.number();
+
 #[inline]
 pub fn is(mutant: Mutant) -> bool {
     crate::mutants::is(mutant)
@@ -111,6 +114,7 @@ extend!(AnswerExt for Answer {
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
+    fn adding_expiring(key: Bytes, by: i64, ttl: Duration) -> Batch { Batch::adding_expiring(key, by, ttl) }
     fn linked(self, link: ChainLink) -> Batch {
         self.with_placeholder(Placeholder::Predecessor(link))
     }
@@ -163,6 +167,8 @@ extend!(InstantExt for Instant {
 
 extend!(KeyRangeExt for KeyRange {
     fn from_key(start: Bytes) -> KeyRange { KeyRange::from_key(start) }
+    fn bounds(&self) -> KeyRange { self.clone().of_feed(None) }
+    fn starting_at(self, key: Bytes) -> KeyRange { self.starting_at(key) }
     fn rest(&self, key: &Bytes, reversed: bool) -> KeyRange { self.rest(key, reversed) }
 });
 
@@ -177,6 +183,7 @@ extend!(OpExt for Op {
         Op::new(key, Action::Set(value, Duration::from_millis(millis(ttl)).max(TTLS[0]).into()))
     }
     fn read_back(key: impl IntoBytes) -> Op { Op::read_back(key) }
+    fn reset_time() -> Op { Op::new(Bytes::new(), Action::Now { resets: true }) }
     fn revoke(lease: LeaseId) -> Op { Op::lease(LeaseAction::Revoke(lease)) }
     fn with_condition(self, condition: Condition) -> Op { self.with_condition(condition) }
     fn key(&self) -> &Bytes { &self.key }
@@ -204,6 +211,7 @@ extend!(RedisExt for Redis {
 extend!(RequestExt for Request {
     fn begin(&self, now: Instant) -> Option<Begun> { self.begin(now) }
     fn write_bytes(&self) -> Option<usize> { self.write_bytes() }
+    fn verb(&self) -> Option<&'static str> { self.verb() }
     fn has_effect(&self) -> bool { self.has_effect() }
     fn refused(&self, why: Error) -> Answer { self.refused(why) }
 });
@@ -211,6 +219,7 @@ extend!(RequestExt for Request {
 extend!(ScanExt for crate::Scan {
     fn is_descending(&self) -> bool { self.reversed }
     fn has_values(&self) -> bool { !self.keys_only }
+    fn given_limit(&self) -> Option<usize> { self.has_own_limit.then_some(self.limit) }
     fn own_limit(&self) -> Option<usize> {
         (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit)
     }
@@ -230,6 +239,7 @@ extend!(SettingsExt for Settings {
     }
     fn discovery(&self) -> Option<&crate::Discovery> { self.discovery.as_ref() }
     fn set_joins(&mut self) { self.joins = true }
+    fn set_upgraded(&mut self) { self.is_upgraded = true }
     fn set_simulated_version(&mut self) { self.version = crate::types::ProgramVersion::SIMULATED }
 });
 

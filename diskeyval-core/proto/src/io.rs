@@ -114,9 +114,9 @@ pub enum Input {
     /// The bytes that the files of this node can take: their present sizes, and the free space.
     #[doc(hidden)]
     Volume(u64),
-    /// The time since 1970, from which the revisions of a new cluster follow. Pass it before a
-    /// [`Request::Recover`], and in each turn of a node that has no cluster yet.
-    #[doc(hidden)]
+    /// The date of this machine, as the time since 1970. Pass it as the first input of a turn: in
+    /// each turn of a node that has no cluster yet, before a [`Request::Recover`], and otherwise
+    /// once a second. Without it, keys do not age through an outage, and the cluster has no time.
     Date(Duration),
     /// The fingerprints of the secrets that this node trusts, for its status.
     #[doc(hidden)]

@@ -69,6 +69,6 @@ pub use types::{
     Doubt, EntryId, Error, Expect, Expiry, Fault, FileName, Hindrance, Incarnation, Index, Instant,
     IntoBytes, KeyRange, LeaseId, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole,
     MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Outcome, Position,
-    RaftRole, Refusal, Standing, Status, StorageFault, Term, Ticket, Timer, Update, Versioned,
-    is_lock_key,
+    RaftRole, Refusal, Standing, Status, StorageFault, TTLS, Term, Ticket, Timer, Timestamp,
+    Update, Versioned, is_lock_key,
 };

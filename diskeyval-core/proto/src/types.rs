@@ -4,6 +4,7 @@ mod activity;
 mod address;
 mod batch;
 mod beginning;
+mod calendar;
 mod callers;
 mod command;
 mod compact;
@@ -29,8 +30,11 @@ pub(crate) mod state_bytes;
 pub(crate) mod status;
 mod stored_status;
 mod time;
+mod timestamp;
 mod update;
 mod version;
+#[cfg(feature = "paths")]
+mod with_std;
 
 pub use activity::Activity;
 pub use address::Address;
@@ -42,9 +46,11 @@ pub use batch::{
 };
 pub(crate) use batch::{
     ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
+    pack_value,
 };
 pub(crate) use beginning::Beginning;
 pub use beginning::{LOCK_WAIT, MAX_LOCK_WAIT};
+pub(crate) use calendar::{Calendar, Date};
 pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{PREFETCH_BATCH, compact};
@@ -67,7 +73,7 @@ pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
 pub use latency::{BUCKETS, Begun, Latencies, Measured};
 pub(crate) use latency::{SlowDisks, slow_disk_remedy};
-pub(crate) use level::Level;
+pub(crate) use level::{FINISH_UPGRADE, Level};
 pub use lock_key::{is_in_queue, is_lock_key, key_in_queue, parse_queue_key};
 pub use lookup::{Lookup, Lookups, RangeLookup, RangeQuery};
 pub(crate) use membership::{Configuration, MAX_KNOWN, MAX_LEARNERS, Membership, Seat, VoterSet};
@@ -86,6 +92,7 @@ pub use status::{
 pub(crate) use stored_status::{StoredPart, StoredRole, StoredStanding, StoredStatus};
 pub(crate) use time::earlier;
 pub use time::{Deadline, Instant, Timer};
+pub use timestamp::Timestamp;
 pub(crate) use update::PreviousEnd;
 pub use update::{BadPosition, Cause, Lifetime, Position, Update};
 pub(crate) use version::ProgramVersion;

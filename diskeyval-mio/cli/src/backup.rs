@@ -132,7 +132,7 @@ fn age(date: Option<Duration>, now: Duration, expired: usize) -> String {
 }
 
 #[expect(clippy::disallowed_methods, reason = "the date of a backup is a time of day")]
-fn since_1970() -> Duration {
+pub(crate) fn since_1970() -> Duration {
     std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default()
 }
 

@@ -11,11 +11,14 @@ use diskeyval_core::host::{
 };
 use diskeyval_core::{
     Batch, BatchResult, Command, Error, Expect, Expiry, Fault, IntoBytes, KeyRange, Metrics,
-    NodeId, Outcome, Page, Read, Scan, Status, Versioned, View,
+    NodeId, Outcome, Page, Read, Scan, Status, Timestamp, Versioned, View,
 };
 
 use super::Store;
-use crate::{Campaign, HolderWatcher, Lease, Lock, Mirror, Pending, SignalGuard, Typed, Watcher};
+use crate::{
+    Campaign, Consumer, Every, HolderWatcher, Lease, Limiter, Lock, Mirror, Pending, Queue,
+    ScanStream, Semaphore, SignalGuard, Typed, Watcher,
+};
 
 /// # Reading and writing keys
 impl<K> Store<K> {
@@ -112,6 +115,12 @@ impl<K> Store<K> {
 
 /// # Keys that expire
 impl<K> Store<K> {
+    /// Returns the time of the cluster, which never goes back. [Details](Async::cluster_time)
+    #[doc(alias = "clock")]
+    pub fn cluster_time(&self) -> Result<Timestamp, Error> {
+        wait(self.store.cluster_time())
+    }
+
     /// Sets the value of a key, and lets the key expire. [Details](Async::set_with)
     #[doc(alias = "setex")]
     pub fn set_with(
@@ -130,9 +139,8 @@ impl<K> Store<K> {
         self.with(self.store.with_expiry(expiry))
     }
 
-    /// Adds a number to a counter, which expires `ttl` after its creation.
+    /// Adds a number to a counter, which expires after `ttl` unless it has an expiry.
     /// [Details](Async::add_expiring)
-    #[doc(alias = "rate_limit")]
     pub fn add_expiring(
         &self,
         key: impl IntoBytes,
@@ -163,6 +171,38 @@ impl<K> Store<K> {
     /// [Details](Async::lease)
     pub fn lease(&self, ttl: Duration) -> Result<Lease, Error> {
         wait(self.store.lease(ttl)).map(Lease)
+    }
+}
+
+/// # Limits, queues, consumers and periodic jobs
+impl<K> Store<K> {
+    /// Returns a rate limit: each subject gets `limit` permits in each `window`.
+    /// [Details](Async::limiter)
+    #[doc(alias = "rate_limit")]
+    pub fn limiter(&self, prefix: impl IntoBytes, limit: u64, window: Duration) -> Limiter {
+        Limiter(self.store.limiter(prefix, limit, window))
+    }
+
+    /// Returns a queue of jobs, each of which one worker has at a time. [Details](Async::queue)
+    pub fn queue(&self, prefix: impl IntoBytes) -> Queue {
+        Queue(self.store.queue(prefix))
+    }
+
+    /// Returns the consumer with this name of the feed with this prefix. [Details](Async::consumer)
+    pub fn consumer(&self, feed: impl IntoBytes, name: impl IntoBytes) -> Result<Consumer, Error> {
+        wait(self.store.consumer(feed, name)).map(Consumer)
+    }
+
+    /// Returns the ticks of a periodic job, each for one process. [Details](Async::every)
+    #[doc(alias = "cron")]
+    #[doc(alias = "interval")]
+    pub fn every(&self, key: impl IntoBytes, period: Duration) -> Every {
+        Every(self.store.every(key, period))
+    }
+
+    /// Returns a semaphore with `limit` permits. [Details](Async::semaphore)
+    pub fn semaphore(&self, prefix: impl IntoBytes, limit: u64, ttl: Duration) -> Semaphore {
+        Semaphore(self.store.semaphore(prefix, limit, ttl))
     }
 }
 
@@ -252,6 +292,12 @@ impl<K> Store<K> {
         wait(self.store.view_with(read))
     }
 
+    /// Returns the keys of a range with their values, all of one revision.
+    /// [Details](Async::scan_stream)
+    pub fn scan_stream(&self, scan: impl Into<Scan>, read: Read) -> ScanStream {
+        ScanStream(self.store.scan_stream(scan, read))
+    }
+
     /// Returns the keys of a range, one page at a time: 1000 pairs at most. [Details](Async::scan)
     pub fn scan(&self, scan: impl Into<Scan>, read: Read) -> Result<Page, Error> {
         wait(self.store.scan(scan, read))
@@ -263,8 +309,14 @@ impl<K> Store<K> {
     }
 
     /// Returns the number of keys in a range. [Details](Async::count)
-    pub fn count(&self, range: KeyRange) -> Result<u64, Error> {
+    pub fn count(&self, range: impl Into<KeyRange>) -> Result<u64, Error> {
         wait(self.store.count(range))
+    }
+
+    /// Deletes all keys of a range, but for those of locks. [Details](Async::delete_range)
+    #[doc(alias = "delete_prefix")]
+    pub fn delete_range(&self, range: impl Into<KeyRange>) -> Result<u64, Error> {
+        wait(self.store.delete_range(range))
     }
 
     /// Returns the number of keys. [Details](Async::len)

@@ -87,6 +87,9 @@ pub(super) fn access(number: u64, variants: &Variants) -> Vec<ClientAccess> {
         // The run itself writes a key with the second prefix.
         return [ALLOWED, "diskeyval-sim"].map(|prefix| all.clone().prefix(prefix)).into();
     }
+    if variants.has_parts() {
+        return [ALLOWED, "lock/", "diskeyval-sim"].map(|prefix| all.clone().prefix(prefix)).into();
+    }
     vec![all]
 }
 

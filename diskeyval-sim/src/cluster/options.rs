@@ -149,5 +149,8 @@ fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: us
     if variants.applies_later {
         settings.apply_later();
     }
+    if !variants.is_new() {
+        settings.set_upgraded();
+    }
     (settings, NodeInfo::node(&config))
 }

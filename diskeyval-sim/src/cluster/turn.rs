@@ -50,6 +50,9 @@ impl World<'_> {
         scratch.output.tape = self.guests.recorders().map(|_| Default::default());
         if let Some(driver) = &mut this.driver {
             driver.context().set_time(clock);
+            if self.variants.has_dates() {
+                driver.set_date(self.conditions.time_of_day(Place::Node(node), self.now));
+            }
             driver.turn(&mut this.inbox, &mut scratch.output);
         }
         if let (Some((inputs, effects)), Some(recorders), Some(engine)) =

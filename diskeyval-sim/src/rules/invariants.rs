@@ -243,6 +243,13 @@ impl Invariants {
         self
     }
 
+    /// Checks that keys age through an outage by no more than its length, if most dates are right.
+    #[must_use]
+    pub(crate) fn with_dates(mut self, are_right: bool) -> Invariants {
+        self.expiry.iter_mut().filter(|_| are_right).for_each(Expiry::trust_dates);
+        self
+    }
+
     /// Also checks the size of the state, if every node has a quota. This is the largest.
     #[must_use]
     pub(crate) fn with_quota(self, quota: Option<usize>) -> Invariants {

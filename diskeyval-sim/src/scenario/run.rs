@@ -113,7 +113,8 @@ pub(crate) fn invariants(plan: &Plan) -> Invariants {
     let invariants = Invariants::new(&names, founders, limits_of(setting, &variants))
         .with_quota(quotas.and_then(|quotas| quotas.into_iter().max()))
         .with_bounded_turns(variants.applies_later)
-        .with_expiry(setting.election_timeout, plan.has_even_clocks());
+        .with_expiry(setting.election_timeout, plan.has_even_clocks())
+        .with_dates(plan.has_right_dates());
     match setting.lease && plan.has_even_clocks() {
         true => invariants
             .with_leases(setting.election_timeout * (1000 - DRIFT) / 1000)
@@ -205,7 +206,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         world.let_flap(&core);
     }
     #[cfg(feature = "simulator")]
-    if !world.variants.is_of_user() && !world.variants.has_ranges() {
+    if !world.variants.is_of_user() && !world.variants.has_ranges() && !world.variants.has_parts() {
         return exercises::run(world, &core, &bounds, before);
     }
     programs::finish(world, &core, &bounds)

@@ -13,6 +13,8 @@ pub mod kinds;
 #[cfg(feature = "simulator")]
 mod load;
 mod moments;
+#[cfg(feature = "simulator")]
+mod parts;
 pub(crate) mod programs;
 #[cfg(feature = "simulator")]
 mod ranges;
@@ -32,7 +34,7 @@ use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::BATCHED_KEYS;
 use crate::schedule::plan::{
-    Action, Ask, Habits, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Step, Target, What,
+    Action, Ask, OUTSIDE, Plan, Request, Reshape, Rest, Setting, Step, Target, What,
 };
 use crate::schedule::targets::Targets;
 
@@ -60,6 +62,14 @@ pub const WITH_RANGES: Range<u64> = WITH_INIT.end..WITH_INIT.end + (1 << 60);
 
 /// The seeds of the runs in which data comes back from the past.
 pub(crate) const WITH_RETURNS: Range<u64> = WITH_RANGES.end..WITH_RANGES.end + (1 << 60);
+
+/// The seeds of the runs whose programs use the ready-made parts.
+pub(crate) const WITH_PARTS: Range<u64> = WITH_RETURNS.end..u64::MAX;
+
+/// From this number on, two of three seeds of each kind have a new cluster. The lower ones have an
+/// upgraded one: recorded cases name them.
+#[cfg(feature = "simulator")]
+const FIRST_NEW: u64 = 1_000_000;
 
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,12 +102,16 @@ impl Wishes {
 /// Draws the plan of a seed, and keeps it cheap. `wishes` must be possible: 1 to 7 nodes.
 #[cfg(feature = "simulator")]
 pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
-    complete(of_its_kind(seed, wishes))
+    let mut plan = of_its_kind(seed, wishes);
+    let is_drawn = seed % (1 << 60) >= FIRST_NEW || WITH_PARTS.contains(&seed);
+    plan.setting.habits.is_new =
+        is_drawn && !(plan.setting.noise / 210).is_multiple_of(3) && !plan.has(Fault::OldProgram);
+    complete(plan)
 }
 
 /// Sets what follows from the rest of a plan that was drawn.
 fn complete(mut plan: Plan) -> Plan {
-    plan.setting.habits = Habits::drawn(plan.setting.noise);
+    plan.setting.draw_noise(plan.setting.noise);
     plan.simplify_fallbacks();
     plan
 }
@@ -116,6 +130,9 @@ fn of_its_kind(seed: u64, wishes: &Wishes) -> Plan {
     }
     if WITH_RANGES.contains(&seed) {
         return ranges::draw(&mut choices, wishes);
+    }
+    if WITH_PARTS.contains(&seed) {
+        return parts::draw(&mut choices, wishes);
     }
     if WITH_RETURNS.contains(&seed) {
         return returns::draw(&mut choices, wishes);

@@ -71,6 +71,27 @@ impl Plan {
                 .any(|fault| self.has(fault))
     }
 
+    /// Returns `true` if clocks keep pace, and the voters with a wrong date are always a minority.
+    pub(crate) fn has_right_dates(&self) -> bool {
+        let wrong = self.steps.iter().filter(|step| step.fault() == Some(Fault::WrongDate)).count();
+        let variants = super::variants::Variants::of(self);
+        let changes_voters = |step: &Step| {
+            matches!(
+                step.what,
+                What::Fault(Injection {
+                    action: Action::Reconfigure { .. }
+                        | Action::Reshape { .. }
+                        | Action::Recover { .. },
+                    ..
+                })
+            )
+        };
+        let has_three = self.setting.founders() >= 3
+            && variants.discovery.is_none()
+            && !self.steps.iter().any(changes_voters);
+        variants.has_dates() && self.has_even_clocks() && (wrong == 0 || (wrong == 1 && has_three))
+    }
+
     /// Returns the numbers of the clients outside the cluster.
     pub(crate) fn outside_clients(steps: &[Step]) -> Vec<u64> {
         let asks = steps.iter().filter_map(|step| match &step.what {
@@ -81,7 +102,7 @@ impl Plan {
         clients.into_iter().collect()
     }
 
-    fn has(&self, fault: Fault) -> bool {
+    pub(crate) fn has(&self, fault: Fault) -> bool {
         self.steps.iter().any(|step| step.fault() == Some(fault))
     }
 
@@ -171,6 +192,9 @@ pub struct Habits {
     /// The leader priority of the first node, below 3, if they differ. Each further node has the
     /// next one.
     pub priorities: Option<u8>,
+    /// The cluster begins at the highest level, as a new one does. Otherwise it is like one that
+    /// the release before has started. This is not drawn from the noise.
+    pub is_new: bool,
 }
 
 impl Habits {
@@ -181,6 +205,7 @@ impl Habits {
             no_events: noise % 3 == 1,
             all_upgrade: !noise.is_multiple_of(2),
             priorities: (noise % 5 == 2).then_some((noise / 5 % 3) as u8),
+            is_new: false,
         }
     }
 }
@@ -188,7 +213,8 @@ impl Habits {
 impl Setting {
     /// Replaces the noise, and draws the habits from it.
     pub fn draw_noise(&mut self, noise: u64) {
-        (self.noise, self.habits) = (noise, Habits::drawn(noise));
+        (self.noise, self.habits) =
+            (noise, Habits { is_new: self.habits.is_new, ..Habits::drawn(noise) });
     }
 
     /// Returns the seed of all that is not part of the plan.

@@ -118,6 +118,7 @@ pub(crate) struct Variants {
     pub(crate) may_stay_old: bool,
     /// Which nodes have which leader priority, if they differ.
     priorities: Option<u8>,
+    is_new: bool,
 }
 
 impl Variants {
@@ -137,9 +138,12 @@ impl Variants {
             applies_later: habits.applies_later
                 || Discovery::of(plan).is_some_and(|it| it.scenario >= Scenario::Pressure),
             wants_events: !habits.no_events,
-            // Counts and appends need the present release everywhere.
-            may_stay_old: !habits.all_upgrade && ExtraSetting::ranges_after(&plan.steps).is_none(),
+            // These programs need the present release everywhere.
+            may_stay_old: !habits.all_upgrade
+                && ExtraSetting::ranges_after(&plan.steps).is_none()
+                && ExtraSetting::parts_after(&plan.steps).is_none(),
             priorities: habits.priorities,
+            is_new: habits.is_new,
         }
     }
 
@@ -156,6 +160,21 @@ impl Variants {
     /// Returns `true` in the runs of the programs with counts, additions and appends.
     pub(crate) fn has_ranges(&self) -> bool {
         self.extras.iter().any(|setting| matches!(setting, ExtraSetting::Ranges { .. }))
+    }
+
+    /// Returns `true` in the runs of the programs with the ready-made parts.
+    pub(crate) fn has_parts(&self) -> bool {
+        self.extras.iter().any(|setting| matches!(setting, ExtraSetting::Parts { .. }))
+    }
+
+    /// Returns `true` if the cluster begins at the highest level.
+    pub(crate) fn is_new(&self) -> bool {
+        self.is_new || self.has_callers()
+    }
+
+    /// Returns `true` if each machine has a date apart from its monotonic clock.
+    pub(crate) fn has_dates(&self) -> bool {
+        self.is_new() || self.is_of_user() || self.has_parts()
     }
 
     /// Returns `true` in the runs of the table of costs. Their callers count as the program of a

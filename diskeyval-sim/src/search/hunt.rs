@@ -10,8 +10,8 @@ use diskeyval_proto::internal::SmallSort;
 
 use crate::scenario::run::{Ran, Wanted, run_without};
 use crate::schedule::draw::{
-    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES, WITH_RETURNS,
-    WITH_STOPS, Wishes, plan_of,
+    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_PARTS, WITH_RANGES,
+    WITH_RETURNS, WITH_STOPS, Wishes, plan_of,
 };
 use crate::trace::coverage::Coverage;
 use crate::trace::observe::Violation;
@@ -19,9 +19,9 @@ use crate::workload::procedures;
 
 /// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`],
 /// one under load, one with discovery, one under pressure, one with stops, one with `init`, one
-/// with ranges, and one with data from the past. They find other faults than the standard
-/// clients do.
-const FURTHER_RUNS: [(u64, u64); 8] = [
+/// with ranges, one with data from the past, and one with the parts. They find other faults than
+/// the standard clients do.
+const FURTHER_RUNS: [(u64, u64); 9] = [
     (8, procedures::FIRST),
     (10, FIRST_UNDER_LOAD),
     (6, WITH_DISCOVERY.start),
@@ -30,6 +30,7 @@ const FURTHER_RUNS: [(u64, u64); 8] = [
     (11, WITH_INIT.start),
     (12, WITH_RANGES.start),
     (5, WITH_RETURNS.start),
+    (13, WITH_PARTS.start),
 ];
 
 /// The options of a hunt.

@@ -5,6 +5,7 @@
 //! them instead of the standard clients.
 
 mod dropping;
+mod parts;
 mod programs;
 pub(crate) mod ranges;
 mod ready_parts;
@@ -64,6 +65,9 @@ struct Book {
     /// When the programs with ranges begin in a process. They then run in place of all others.
     ranges_after: Option<Duration>,
     ranges: ranges::Records,
+    /// The same for the programs with the ready-made parts.
+    parts_after: Option<Duration>,
+    parts: parts::Records,
     /// What the run has not been told yet.
     reports: Vec<Instruction>,
     violation: Option<Violation>,
@@ -94,8 +98,11 @@ impl Book {
             .chain(dropping::ALL)
             .chain(redis::ALL)
             .copied();
-        let all: Vec<&str> =
-            if self.ranges_after.is_some() { ranges::ALL.to_vec() } else { all.collect() };
+        let all: Vec<&str> = match (self.ranges_after, self.parts_after) {
+            (Some(_), _) => ranges::ALL.to_vec(),
+            (_, Some(_)) => parts::ALL.to_vec(),
+            (None, None) => all.collect(),
+        };
         // Scripts need Lua.
         let all = all
             .into_iter()
@@ -163,6 +170,8 @@ impl Procedures {
         let book = Book {
             has_even_clocks: plan.has_even_clocks(),
             ranges_after: ExtraSetting::ranges_after(&plan.steps),
+            parts_after: ExtraSetting::parts_after(&plan.steps),
+            parts: parts::Records::of(plan),
             ..Book::default()
         };
         let clients = Plan::outside_clients(&plan.steps);
@@ -178,6 +187,7 @@ impl Procedures {
     }
 
     fn run(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
+        self.book.borrow_mut().parts.now = hands.now.since(Time(0));
         self.processes.is_due(hands, place);
         hands.instructions.append(&mut self.book.borrow_mut().reports);
     }
@@ -185,9 +195,14 @@ impl Procedures {
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
         let seed = hands.choices().below(u64::MAX);
         let process = self.processes.begin(place, hands.machines.context(place).expect("it runs"));
+        // With observers, the members run no programs.
+        let is_observer = self.first_node > 0 && place.node().is_some();
+        if let Some(after) = self.book.borrow().parts_after {
+            let after = after.saturating_sub(hands.now.since(Time(0)));
+            parts::begin(process, (place, is_observer), seed, after, &self.book);
+            return self.processes.schedule_woken(hands);
+        }
         if let Some(after) = self.book.borrow().ranges_after {
-            // With observers, the members run no programs.
-            let is_observer = self.first_node > 0 && place.node().is_some();
             ranges::begin(
                 process,
                 (place, is_observer),

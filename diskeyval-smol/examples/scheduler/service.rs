@@ -8,6 +8,7 @@
 //! | `app/workers/ADDRESS` | nothing | each replica, while it runs |
 //! | `app/assigned/NAME` | the address of a worker, and the fencing token | the scheduler |
 //! | `app/owner/NAME` | the address of a worker | that worker, during a round |
+//! | `app/permits/ID` | the name of the client | the semaphore, during a round |
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,9 +18,11 @@ use diskeyval_smol::{Bytes, Client, Error, Expect, Lock, MirrorView, Op};
 /// The prefixes that the nodes have to allow: `--allow-client jobs=PREFIX` for each.
 pub(crate) const PREFIXES: [&str; 2] = ["app/", "lock/7/app-"];
 
-/// The lock of the scheduler, and those of the semaphore. So many rounds run at once.
+/// The lock of the scheduler.
 const SCHEDULER: &str = "app-top";
-pub(crate) const PERMITS: [&str; 2] = ["app-p-1", "app-p-2"];
+
+/// So many rounds run at once.
+pub(crate) const PERMITS: u64 = 2;
 
 /// The work of a round must end within this time.
 pub(crate) const LONGEST_ROUND: Duration = Duration::from_secs(1);
@@ -104,7 +107,9 @@ async fn run_round(
     (job, round): (String, u64),
     work: &impl AsyncFn(&str, u64),
 ) -> Result<bool, Error> {
-    let Some(permit) = take_permit(client).await? else { return Ok(false) };
+    let Some(permit) = client.semaphore("app/", PERMITS, TTL).try_acquire().await? else {
+        return Ok(false);
+    };
     let (progress, owner) = (format!("app/jobs/{job}"), format!("app/owner/{job}"));
     let is_next = || Op::check(progress.clone(), Expect::value(round.to_string()));
     // The claim ends with the permit. The former worker of the job may not know yet that the job
@@ -118,16 +123,6 @@ async fn run_round(
     }
     work(&job, round).await;
     Ok(client.batch([is_next(), Op::set(progress.clone(), (round + 1).to_string())]).await?.applied)
-}
-
-/// A semaphore: one lock for each permit.
-async fn take_permit(client: &Client) -> Result<Option<Lock>, Error> {
-    for name in PERMITS {
-        if let Some(permit) = client.try_lock(name, TTL).await? {
-            return Ok(Some(permit));
-        }
-    }
-    Ok(None)
 }
 
 /// The keys of the service at one revision.

@@ -75,7 +75,7 @@ async fn work(cluster: &Cluster, client: &Client, world: &RefCell<World>, job: &
         let World { busy_until, finished, .. } = &mut *world.borrow_mut();
         busy_until.retain(|_, until| *until > cluster.now());
         assert!(busy_until.insert(job.into(), end).is_none(), "`app/owner/{job}` has two owners");
-        assert!(busy_until.len() <= PERMITS.len(), "too many rounds run at once");
+        assert!(busy_until.len() as u64 <= PERMITS, "too many rounds run at once");
         for other in JOBS.into_iter().filter(|_| round > 0) {
             assert!(
                 finished.contains(&(other.into(), round - 1)),

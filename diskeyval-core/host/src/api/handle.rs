@@ -25,11 +25,14 @@ mod pending;
 mod pins;
 mod predecessor;
 mod published;
+mod range_deletion;
 mod ranges;
 mod registration;
 mod releases;
+mod scan_stream;
 mod service;
 mod shutdown;
+mod spans;
 mod subscription;
 #[cfg(test)]
 mod tests;
@@ -67,9 +70,11 @@ use pins::Readers;
 pub use published::Published;
 use releases::Releases;
 pub(crate) use releases::note_driver_thread;
+pub use scan_stream::ScanStream;
 pub use shutdown::shut_down;
 #[cfg(feature = "inspect")]
 pub(crate) use shutdown::stop_after_holders;
+use spans::CallSpan;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
@@ -424,7 +429,9 @@ impl Handle {
             if let Some(mut system) = self.shared.simulated() {
                 system.local_reads.push((key.clone(), *freshness, found.clone()));
             }
-            return Pending::ready(Answer::Read(Ok(found)), read);
+            let mut pending = Pending::ready(Answer::Read(Ok(found)), read);
+            pending.span = CallSpan::of(&request);
+            return pending;
         }
         if block_on::must_not_wait()
             && let Some(answer) = self.shared.inbox.local_reads.answer_callback(&request)
@@ -439,6 +446,7 @@ impl Handle {
         let (mut promise, mut pending) = Promise::new(read);
         promise.is_measured = self.is_measured;
         pending.has_effect = request.has_effect();
+        pending.span = CallSpan::of(&request);
         if !self.is_forked() {
             self.shared.timed_calls.add(&request, self.budget, &promise);
         }

@@ -1,9 +1,12 @@
 //! The state machine of a watch: the next request to the node, and the next event for the program.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
-use diskeyval_proto::internal::{Mutant, PositionExt, UpdateExt, is, mutate};
-use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan, Update, View, Watched};
+use diskeyval_proto::internal::{KeyRangeExt, Mutant, PositionExt, UpdateExt, is, mutate};
+use diskeyval_proto::{
+    Error, IntoBytes, KeyRange, Position, Read, Request, Scan, Update, View, Watched,
+};
 
 /// The keys to watch, and the position at which to begin.
 ///
@@ -26,6 +29,12 @@ pub struct Watch {
 impl From<KeyRange> for Watch {
     fn from(range: KeyRange) -> Watch {
         Watch { range, after: None, with_present: false }
+    }
+}
+
+impl<T: IntoBytes> From<Range<T>> for Watch {
+    fn from(range: Range<T>) -> Watch {
+        KeyRange::from(range).into()
     }
 }
 
@@ -59,7 +68,7 @@ impl Watch {
     pub fn first_request(&self) -> Request {
         let start = self.range.start();
         match self.begins_with_present() {
-            true => Request::ViewOf { range: self.range.clone(), read: Read::Linearizable },
+            true => Request::ViewOf { range: self.range.bounds(), read: Read::Linearizable },
             // Only the position is needed.
             false => Request::ViewOf {
                 range: KeyRange::between(start.clone(), start.clone()),
@@ -169,7 +178,7 @@ impl WatchState {
     /// Returns the request to send when there is no event.
     pub fn request(&self) -> Request {
         Request::Watch {
-            range: self.range.clone(),
+            range: self.range.bounds(),
             after: self.received,
             with_keys: self.with_present,
         }
@@ -196,7 +205,9 @@ impl WatchState {
     pub fn receive(&mut self, watched: Watched) {
         match watched {
             Watched::Updates { updates, position } => {
-                self.updates.extend(updates);
+                // A node knows only the bounds of a feed.
+                self.updates
+                    .extend(updates.into_iter().filter(|update| self.range.contains(&update.key)));
                 self.received = position;
                 if self.updates.is_empty() {
                     self.position = position;

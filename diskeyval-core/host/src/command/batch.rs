@@ -279,6 +279,11 @@ impl Serialize for ResultText {
             OpResult::NoSuchLease => serializer.serialize_str("the lease has ended"),
             OpResult::LeaseFull => serializer.serialize_str("the lease is full"),
             OpResult::Skipped => serializer.serialize_str("skipped"),
+            OpResult::Found { revision } => {
+                serializer.serialize_str(if revision.is_some() { "found" } else { "absent" })
+            }
+            OpResult::DeletedRange { keys } => serializer.serialize_u32(keys),
+            OpResult::Time(time) => serializer.serialize_u64(time.as_millis()),
             _ => serializer.serialize_str("unknown"),
         }
     }

@@ -74,7 +74,9 @@ impl NewPage<'_> {
         for (key, value, lifetime) in &self.pairs {
             match *lifetime {
                 Lifetime::Unlimited => writeln!(file, "{}", export_line(key, value, None))?,
-                Lifetime::Left(ttl) => writeln!(file, "{}", export_line(key, value, Some(ttl)))?,
+                Lifetime::Left(ttl) => {
+                    writeln!(file, "{}", export_line(key, value, Some((ttl, None))))?
+                }
                 Lifetime::Leased | Lifetime::Over => {}
             }
         }

@@ -14,6 +14,7 @@ use super::for_callers::CallerCommand;
 use super::operate::{Operate, error_reply, json, not_for_clients};
 use super::text;
 use crate::api::handle::Pinned;
+use crate::clock::since_1970;
 use crate::disk::backup::BackupError;
 
 /// A chunk of lines ends at this size, or after this many keys.
@@ -157,7 +158,7 @@ fn pieces_of_backup(mut backup: BackupStream) -> impl FnMut(&mut usize) -> Piece
 }
 
 fn pieces_of_view(view: View, mut range: KeyRange, form: Form) -> impl FnMut(&mut usize) -> Piece {
-    let mut count = 0_usize;
+    let (mut count, date) = (0_usize, since_1970());
     move |spared| {
         let (mut lines, mut last, mut buffer) = (String::new(), None, Vec::new());
         for (key, found) in view.pairs(&range).take(CHUNK_KEYS) {
@@ -167,7 +168,12 @@ fn pieces_of_view(view: View, mut range: KeyRange, form: Form) -> impl FnMut(&mu
                 // A lease cannot be carried to another cluster.
                 Form::Export => {
                     !view.has_lease(key)
-                        && form.write(&mut lines, key, found.value, view.expires_in(key))
+                        && form.write(
+                            &mut lines,
+                            key,
+                            found.value,
+                            view.expires_in(key).map(|ttl| (ttl, date)),
+                        )
                 }
                 Form::Keys | Form::State => form.write(&mut lines, key, found.value, None),
             };
@@ -191,13 +197,20 @@ enum Form {
 }
 
 impl Form {
-    /// Appends the line of a key. Returns `false` if this form leaves the key out.
-    fn write(self, lines: &mut String, key: &[u8], value: &[u8], ttl: Option<Duration>) -> bool {
+    /// Appends the line of a key. Returns `false` if this form leaves the key out. A time to live
+    /// comes with the time since 1970 at which it was read.
+    fn write(
+        self,
+        lines: &mut String,
+        key: &[u8],
+        value: &[u8],
+        ttl: Option<(Duration, Duration)>,
+    ) -> bool {
         let line = match self {
             Form::Keys => text::escape(key),
             // Without its lease, the lock would be held for ever.
             Form::Export if is_lock_key(key) => return false,
-            Form::Export => export_line(key, value, ttl),
+            Form::Export => export_line(key, value, ttl.map(|(ttl, date)| (ttl, Some(date + ttl)))),
             Form::State => {
                 return write!(lines, ",{}:{}", json(&text::name(key)), json(&text::name(value)))
                     .is_ok();
@@ -208,21 +221,29 @@ impl Form {
 }
 
 /// Appends the line of a key without a lease to an export. Returns `false` if exports leave the key
-/// out.
+/// out. A time to live comes with the time since 1970 at which it was read.
 pub fn write_export_line(
     lines: &mut String,
     key: &[u8],
     value: &[u8],
-    ttl: Option<Duration>,
+    ttl: Option<(Duration, Duration)>,
 ) -> bool {
     Form::Export.write(lines, key, value, ttl)
 }
 
-/// Returns the line of a key in an export.
-pub(super) fn export_line(key: &[u8], value: &[u8], ttl: Option<Duration>) -> String {
-    let seconds = ttl
-        .map(|left| format!(r#","seconds":{}"#, json(&(left.as_millis().max(10) as f64 / 1000.0))));
-    format!("{{{},{}{}}}", field("key", key), field("value", value), seconds.unwrap_or_default())
+/// Returns the line of a key in an export. A time to live may come with its end, as the time since
+/// 1970.
+pub(super) fn export_line(
+    key: &[u8],
+    value: &[u8],
+    ttl: Option<(Duration, Option<Duration>)>,
+) -> String {
+    let expiry = ttl.map_or_default(|(left, end)| {
+        let seconds = json(&(left.as_millis().max(10) as f64 / 1000.0));
+        let end = end.map_or_default(|end| format!(r#","expiresAt":{}"#, end.as_millis()));
+        format!(r#","seconds":{seconds}{end}"#)
+    });
+    format!("{{{},{}{expiry}}}", field("key", key), field("value", value))
 }
 
 /// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first

@@ -7,7 +7,7 @@ use super::row::{Action, Row};
 use super::syntax::QUOTED;
 use super::{
     CallerCommand, Command, ImportFlags, batch, for_callers, help, history, init, kinds, reports,
-    undo, usage,
+    time, undo, usage,
 };
 
 const fn row(
@@ -164,6 +164,12 @@ pub(super) static TABLE: &[Row] = &[
         Action::Caller(|given| CallerCommand::Record { file: given.file(0) })),
     row("snapshot", Node, OperatorWrites, "writes a snapshot of the state now", "ok REVISION",
         Action::Command(|_| Ok(Command::Snapshot))),
+    row("time", Node, OperatorReads, "the time of the cluster", "ok MILLIS DATE",
+        Action::Run(time::time)),
+    row("time --reset", Node, OperatorWrites, "lets that time go back, after a clock was ahead", "ok MILLIS DATE",
+        Action::Run(time::time)),
+    row("finish-upgrade", Node, OperatorWrites, "turns on the features of 0.3.0; 0.2.0 cannot run afterwards", "ok LEVEL",
+        Action::Run(time::finish_upgrade)),
     row("transfer [ID]", Node, OperatorWrites, "transfers leadership to ID, or to the most up-to-date voter", "ok",
         Action::Command(kinds::transfer))
         .notes("here and in changes of the members, a host with one replica can stand for its ID"),

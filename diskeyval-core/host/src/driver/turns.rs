@@ -48,6 +48,9 @@ use crate::troubles::Trouble;
 /// includes one.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
+/// For how long an engine counts on from the date that it was told.
+const DATE_INTERVAL: Duration = Duration::from_secs(1);
+
 /// The pause before postponed requests are sent.
 const POSTPONE_PAUSE: Duration = Duration::from_millis(100);
 
@@ -163,6 +166,10 @@ pub struct Turns<R> {
     expiry_warnings: ExpiryWarnings,
     /// When to check next whether a certificate expires soon.
     check_expiry_at: Instant,
+    /// From when until when the engine needs no new date.
+    date_valid: [Instant; 2],
+    /// The date of a simulated machine.
+    simulated_date: Option<Duration>,
     /// When to check next which problems have begun or ended.
     check_problems_at: Instant,
     recorders: Recorders,
@@ -235,6 +242,8 @@ impl<R: Requester> Turns<R> {
             answers: Vec::new(),
             expiry_warnings: ExpiryWarnings::default(),
             check_expiry_at: Instant::ZERO,
+            date_valid: [Instant::ZERO; 2],
+            simulated_date: None,
             check_problems_at: Instant::ZERO,
         }
     }
@@ -299,7 +308,8 @@ impl<R: Requester> Turns<R> {
         let now = self.time.now();
         adapter.expire(now);
         let is_node = self.engine.as_node().is_some();
-        let needs_date = self.engine.as_node().is_some_and(EngineExt::needs_date);
+        let is_date_due = !(self.date_valid[0]..self.date_valid[1]).contains(&now);
+        let needs_date = self.engine.as_node().is_some_and(|node| is_date_due || node.needs_date());
         if is_node && self.started_at.is_none() {
             self.begin_duties(adapter.inbox(), now);
         }
@@ -312,7 +322,8 @@ impl<R: Requester> Turns<R> {
             turn.input(input);
         };
         if needs_date {
-            feed(Input::Date(self.time.date_of(now)));
+            self.date_valid = [now, now + DATE_INTERVAL];
+            feed(Input::Date(self.simulated_date.unwrap_or_else(|| self.time.date_of(now))));
         }
         let mut disk_answered = false;
         for input in adapter.inputs().drain(..) {
@@ -369,7 +380,9 @@ impl<R: Requester> Turns<R> {
                     if matches!(request, Request::Stop | Request::Leave) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
                     } else if matches!(request, Request::Recover) {
-                        feed(Input::Date(self.time.date_of(now)));
+                        feed(Input::Date(
+                            self.simulated_date.unwrap_or_else(|| self.time.date_of(now)),
+                        ));
                     } else if matches!(request, Request::Discovered { .. }) {
                         self.resolver = None;
                     }

@@ -86,6 +86,12 @@ impl Driver {
         self.turns.engine_mut()
     }
 
+    /// Sets the date of the machine for the next turn. Without this, its monotonic clock stands for
+    /// the date.
+    pub fn set_date(&mut self, since_1970: Duration) {
+        self.turns.set_date(since_1970);
+    }
+
     /// Returns what tasks in this process use.
     pub fn context(&self) -> &Context {
         &self.context

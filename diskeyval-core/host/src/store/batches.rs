@@ -87,7 +87,7 @@ impl<K> Store<K> {
     /// # Errors
     /// As [`batch`](Store::batch), and
     /// [`Refusal::NotApplied`](diskeyval_proto::Refusal::NotApplied) if a stored key would sort
-    /// after the new one: that of a feed whose prefix begins alike, or an imported one.
+    /// after the new one, as an entry that was imported from another cluster can.
     ///
     /// # Cancellation
     /// As [`set`](Store::set).

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Error, Expiry, IntoBytes, Versioned};
+use diskeyval_proto::{Error, Expiry, IntoBytes, Timestamp, Versioned};
 
 use super::Store;
 use crate::api::handle::{Campaign, Holder, HolderWatcher, Lease, Lock};
@@ -146,6 +146,29 @@ impl<K> Store<K> {
 /// change the TTL later. A plain [`set`](Store::set) removes the TTL; [`update`](Store::update) and
 /// [`add`](Store::add) keep it.
 impl<K> Store<K> {
+    /// Returns the time of the cluster: one date for all nodes and clients, which never goes back.
+    /// It follows the clocks of a majority of the voters. This takes a log entry.
+    ///
+    /// ```no_run
+    /// use std::time::Duration;
+    ///
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let tomorrow = node.cluster_time().await? + Duration::from_secs(86_400);
+    /// node.set_with("offer", "10 %", tomorrow).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// The refusals of [`batch`](Store::batch). A client needs permission to write some key.
+    ///
+    /// # Cancellation
+    /// Dropping the future changes nothing.
+    #[doc(alias = "clock")]
+    pub async fn cluster_time(&self) -> Result<Timestamp, Error> {
+        self.handle.cluster_time().await
+    }
+
     /// Sets the value of a key, and lets the key expire.
     ///
     /// ```no_run
@@ -197,16 +220,18 @@ impl<K> Store<K> {
         Store { handle: self.handle.with_expiry(expiry), ..self.clone() }
     }
 
-    /// Adds a number to a counter, as [`add`](Store::add) does. If that creates the counter, it
-    /// expires after `ttl`; later additions do not prolong it. That is a rate limit with a fixed
-    /// window.
+    /// Adds a number to a counter, as [`add`](Store::add) does. If the counter has no expiry, it
+    /// expires after `ttl`; later additions do not prolong it. For a rate limit, use
+    /// [`limiter`](Store::limiter).
+    ///
+    /// In an upgraded cluster, only a counter that this call creates gets the expiry, until
+    /// `finish-upgrade`.
     ///
     /// # Errors
     /// As [`batch`](Store::batch).
     ///
     /// # Cancellation
     /// As [`set`](Store::set).
-    #[doc(alias = "rate_limit")]
     pub async fn add_expiring(
         &self,
         key: impl IntoBytes,

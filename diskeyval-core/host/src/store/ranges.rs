@@ -3,7 +3,7 @@
 use diskeyval_proto::{Error, IntoBytes, KeyRange, Page, Read, Scan, View};
 
 use super::Store;
-use crate::api::handle::{Mirror, Watcher};
+use crate::api::handle::{Mirror, ScanStream, Watcher};
 use crate::api::watch::Watch;
 
 /// # Scans, watches and mirrors
@@ -32,24 +32,28 @@ impl<K> Store<K> {
         self.handle.view_with(read).await
     }
 
-    /// Returns the keys of a range, one page at a time: 1000 pairs at most. All pages have the same
-    /// revision.
+    /// Returns the keys of a range with their values, all of one revision. A
+    /// [`limit`](Scan::limit) bounds their whole number.
     ///
     /// ```no_run
-    /// use diskeyval_smol::{KeyRange, Read, Scan};
+    /// use diskeyval_smol::{KeyRange, Read};
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
-    /// let mut next = Some(Scan::from(KeyRange::prefix("user/")));
-    /// while let Some(scan) = next {
-    ///     let page = node.scan(scan, Read::Linearizable).await?;
-    ///     for (key, found) in &page.pairs {
-    ///         println!("{key:?} = {:?}", found.value);
-    ///     }
-    ///     next = page.next;
+    /// let mut users = node.scan_stream(KeyRange::prefix("user/"), Read::Linearizable);
+    /// while let Some((key, found)) = users.next().await.transpose()? {
+    ///     println!("{key:?} = {:?}", found.value);
     /// }
     /// # Ok(())
     /// # }
     /// ```
+    ///
+    /// The stream has the errors of [`scan`](Store::scan).
+    pub fn scan_stream(&self, scan: impl Into<Scan>, read: Read) -> ScanStream {
+        self.handle.scan_stream(scan.into(), read, self.keep_client())
+    }
+
+    /// Returns the keys of a range, one page at a time: 1000 pairs at most. [`Page::next`]
+    /// continues at the same revision, as [`scan_stream`](Store::scan_stream) does by itself.
     ///
     /// # Errors
     /// As [`get`](Store::get), and
@@ -79,8 +83,33 @@ impl<K> Store<K> {
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.
-    pub async fn count(&self, range: KeyRange) -> Result<u64, Error> {
-        self.handle.count(range).await
+    pub async fn count(&self, range: impl Into<KeyRange>) -> Result<u64, Error> {
+        self.handle.count(range.into()).await
+    }
+
+    /// Deletes all keys of a range, but for those of locks, and returns their number.
+    ///
+    /// ```no_run
+    /// use diskeyval_smol::KeyRange;
+    ///
+    /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
+    /// let deleted = node.delete_range(KeyRange::prefix("tenants/7/")).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// Up to 4096 keys with 64 MiB go in one write. More go in several, in ascending order, each
+    /// with the time limit of a call. A key that is set meanwhile may stay.
+    ///
+    /// # Errors
+    /// As [`batch`](Store::batch). After [`Error::Unknown`], a part of the range may be deleted:
+    /// repeat the call.
+    ///
+    /// # Cancellation
+    /// Dropping the future may leave a part of the range.
+    #[doc(alias = "delete_prefix")]
+    pub async fn delete_range(&self, range: impl Into<KeyRange>) -> Result<u64, Error> {
+        self.handle.delete_range(range.into()).await
     }
 
     /// Returns the number of keys.

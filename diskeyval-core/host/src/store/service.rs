@@ -97,7 +97,7 @@ impl<K> Store<K> {
     }
 
     /// Returns the time of day of this machine. In the simulator it repeats with the seed, and is
-    /// sometimes wrong.
+    /// sometimes wrong. All replicas agree on [`cluster_time`](Store::cluster_time).
     pub fn time_of_day(&self) -> SystemTime {
         self.handle.time_of_day()
     }

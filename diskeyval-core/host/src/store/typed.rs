@@ -4,7 +4,8 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned};
+use diskeyval_proto::internal::{Found, ViewExt};
+use diskeyval_proto::{Error, Expect, Expiry, IntoBytes, Op, Read, Scan, Versioned, View};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -354,6 +355,16 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         key: impl IntoBytes,
     ) -> Result<Option<T>, Error> {
         self.codec.reading().get_in(transaction, key)
+    }
+
+    /// Returns the value of a key in a [`View`], or `None` if there is no such key.
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the stored value is not a `T`.
+    pub fn get_from(&self, view: &View, key: impl AsRef<[u8]>) -> Result<Option<T>, Error> {
+        let key = key.as_ref();
+        let found = view.find(key).map(Found::to_versioned);
+        found.map(|found| Ok(self.codec.reading().decode(key, &found)?.value)).transpose()
     }
 
     /// Returns the keys and values of a range in a [transaction](Store::transaction), as

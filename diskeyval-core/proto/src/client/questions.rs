@@ -22,7 +22,7 @@ use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, mutate};
 use crate::requests::{PendingRequests, check_bounds, check_part};
 use crate::transport::client_wire::{MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES};
-use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, PartOfScan};
+use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, PartOfScan, Release};
 use crate::types::{
     ClientKey, ClusterId, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery, Refusal,
     Ticket, Update, Versioned, millis,
@@ -154,13 +154,23 @@ impl What {
 
     /// Returns the question for the node at the other end of a connection, or `None` if the node
     /// does not have the page that follows.
-    fn to_ask(&self, connection: Connection) -> Option<ClientQuestion> {
+    fn to_ask(&self, connection: Connection, release: Release) -> Option<ClientQuestion> {
         let (next, scan, read) = match self {
             What::Get(key, read) => {
                 return Some(ClientQuestion::Get { key: key.clone(), read: (*read).into() });
             }
             What::Keys(keys, ranges, read) if ranges.is_empty() => {
                 return Some(ClientQuestion::Keys { keys: keys.clone(), read: (*read).into() });
+            }
+            What::Keys(keys, ranges, read)
+                if release == Release::Present && ranges.iter().any(|range| range.keys_only) =>
+            {
+                let ranges = ranges.iter().map(|range| (range.into(), range.keys_only)).collect();
+                return Some(ClientQuestion::Listings {
+                    keys: keys.clone(),
+                    ranges,
+                    read: (*read).into(),
+                });
             }
             What::Keys(keys, ranges, read) => {
                 let ranges = ranges.iter().map(Into::into).collect();
@@ -180,9 +190,12 @@ impl What {
                 (pages.next, &pages.scan, pages.read)
             }
         };
-        match next {
-            Some(page) => page.number_on(connection).map(ClientQuestion::NextPage),
-            None => Some(ClientQuestion::Scan { scan: part(scan), read: read.into() }),
+        let feed = scan.range.feed_prefix_len().filter(|_| release == Release::Present);
+        let (scan, read) = (part(scan), read.into());
+        match (next, feed) {
+            (Some(page), _) => page.number_on(connection).map(ClientQuestion::NextPage),
+            (None, Some(prefix_len)) => Some(ClientQuestion::ScanOfFeed { scan, read, prefix_len }),
+            (None, None) => Some(ClientQuestion::Scan { scan, read }),
         }
     }
 
@@ -321,9 +334,12 @@ fn fitting_keys(keys: &[Bytes], ranges: &[RangeQuery]) -> Result<usize, Refusal>
 fn page(scan: &Scan, reply: ClientReply, connection: Connection) -> Option<Page> {
     let ClientReply::Page { revision, pairs, count, next } = reply else { return None };
     let pairs = pairs.unpack()?.into_iter().map(|(key, found)| (key, found.into()));
-    let pairs: Vec<(Bytes, Versioned)> = pairs.collect();
+    let mut pairs: Vec<(Bytes, Versioned)> = pairs.collect();
     let last = pairs.last().map(|(key, _)| key);
     let next = next.map(|number| scan.continued(last, connection.page(number)));
+    // A node of 0.2.0 knows only the bounds of a feed.
+    pairs.retain(|(key, _)| scan.range.selects(key));
+    let count = if scan.count_only { count } else { pairs.len() as u64 };
     Some(Page { revision, pairs, count, next })
 }
 
@@ -467,15 +483,17 @@ impl Questions {
     /// Returns the next question to send, for a client that has `seen` this revision.
     pub(super) fn next_to_send(
         &mut self,
-        seen: u64,
+        (seen, release): (u64, Release),
         requests: &mut PendingRequests,
     ) -> Option<ClientMessage> {
         loop {
             let number = self.pages.release().or_else(|| self.to_send.pop_front())?;
             let Some(question) = self.open.get_mut(&number) else { continue };
-            if let Some(what) = question.what.to_ask(self.connection) {
+            if let Some(what) = question.what.to_ask(self.connection, release) {
                 let nth = match what {
-                    ClientQuestion::Scan { .. } => Some(Nth::First),
+                    ClientQuestion::Scan { .. } | ClientQuestion::ScanOfFeed { .. } => {
+                        Some(Nth::First)
+                    }
                     ClientQuestion::NextPage(_) => Some(Nth::Next),
                     _ => None,
                 };

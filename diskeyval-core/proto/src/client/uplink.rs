@@ -7,6 +7,7 @@
 //!    another session: if its session ends before there is an answer, its outcome is unknown.
 
 use alloc::collections::VecDeque;
+use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
@@ -23,8 +24,8 @@ use crate::prng::Prng;
 use crate::requests::{PendingRequests, Route};
 use crate::transport::{ClientMessage, Failure, Release, WriteRejection};
 use crate::types::{
-    Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, Instant, LeaseId, Member,
-    NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, millis,
+    Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, FINISH_UPGRADE, Instant,
+    LeaseId, Level, Member, NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, millis,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -395,6 +396,11 @@ impl Uplink {
             && self.connection.has_credit()
             && let Some((write, attempt)) = requests.next_to_send()
         {
+            if self.release() == Some(Release::Previous) && write.content.level() > Level::SHARED {
+                let node = self.node().map_or("", NodeId::as_str);
+                requests.was_too_new(format!("{node} runs an older version; {FINISH_UPGRADE}"));
+                continue;
+            }
             let deadline = requests.deadline_of(write.seq).unwrap_or(self.now);
             let Write { session, seq, floor, content } = write;
             requests.was_sent();

@@ -377,12 +377,15 @@ impl Clients {
         let is_watch = matches!(content, ClientQuestion::Watch { .. });
         self.check_count(conn, is_watch)?;
         let page = match content {
-            ClientQuestion::Scan { .. } => Some(ScanStage::Begun),
+            ClientQuestion::Scan { .. } | ClientQuestion::ScanOfFeed { .. } => {
+                Some(ScanStage::Begun)
+            }
             ClientQuestion::NextPage(_) => Some(ScanStage::Continued),
             ClientQuestion::Get { .. }
             | ClientQuestion::Watch { .. }
             | ClientQuestion::Status
             | ClientQuestion::Keys { .. }
+            | ClientQuestion::Listings { .. }
             | ClientQuestion::Reads { .. } => None,
         };
         if let Some(stage) = page {
@@ -398,16 +401,22 @@ impl Clients {
                 self.check_look_up(conn, &keys, &ranges, server)?;
                 Request::LookUp(keys, ranges, server.read_mode(read.into(), seen))
             }
+            ClientQuestion::Listings { keys, ranges, read } => {
+                let query = |(part, keys_only)| RangeQuery { keys_only, ..RangeQuery::from(part) };
+                let ranges: Vec<RangeQuery> = ranges.into_iter().map(query).collect();
+                self.check_look_up(conn, &keys, &ranges, server)?;
+                Request::LookUp(keys, ranges, server.read_mode(read.into(), seen))
+            }
             ClientQuestion::Get { key, read } => {
                 let read = server.read_mode(read.into(), seen);
                 server.check_reads(conn, &KeyRange::one(key.clone())).map_err(Failure::Refused)?;
                 Request::Get { key, read }
             }
             ClientQuestion::Scan { scan, read } => {
-                let read = server.read_mode(read.into(), seen);
-                let scan = Scan::from(scan);
-                server.check_reads(conn, scan.range()).map_err(Failure::Refused)?;
-                Request::Scan { scan: Box::new(scan), read }
+                server.scan(conn, scan, None, read.into(), seen)?
+            }
+            ClientQuestion::ScanOfFeed { scan, read, prefix_len } => {
+                server.scan(conn, scan, Some(prefix_len), read.into(), seen)?
             }
             ClientQuestion::NextPage(number) => {
                 let kept = self.scans.take(conn, number);
@@ -545,6 +554,21 @@ impl Server<'_> {
         let is_behind_client = self.kv.applied().0 < seen;
         mutate!(is_behind_client, SeenIgnored => false);
         if is_behind_client || self.is_loading { Read::Linearizable } else { Read::Local }
+    }
+
+    /// Returns the request for the first page of a scan, if the client may read its range.
+    fn scan(
+        &self,
+        conn: ConnId,
+        scan: PartOfScan,
+        feed: Option<u32>,
+        read: Read,
+        seen: u64,
+    ) -> Result<Request, Failure> {
+        let mut scan = Scan::from(scan);
+        scan.range = scan.range.of_feed(feed);
+        self.check_reads(conn, scan.range()).map_err(Failure::Refused)?;
+        Ok(Request::Scan { scan: Box::new(scan), read: self.read_mode(read, seen) })
     }
 
     fn answer(&mut self, conn: ConnId, question: u64, answer: Result<ClientReply, Failure>) {

@@ -55,6 +55,8 @@ pub(super) struct EngineSettings {
     pub(super) storage: StorageKind,
     /// This node joins an existing cluster and never bootstraps one.
     pub(super) joins: bool,
+    /// A new cluster begins at the level of the release before.
+    pub(super) is_upgraded: bool,
 }
 
 impl EngineSettings {
@@ -66,6 +68,7 @@ impl EngineSettings {
             heartbeat: settings.heartbeat,
             storage: settings.storage,
             joins: settings.joins,
+            is_upgraded: settings.is_upgraded,
         }
     }
 }

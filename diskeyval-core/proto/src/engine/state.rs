@@ -1,6 +1,7 @@
 //! The state of the store at a node, and the watches that wait for it to change.
 
 pub(super) mod applying;
+pub(super) mod dates;
 pub(super) mod memory;
 pub(super) mod quota;
 pub(super) mod reported;
@@ -20,6 +21,7 @@ use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Wanted, Watches};
 use crate::transport::Transport;
 use crate::types::{Asker, Content, Index, Instant, Payload, Refusal, Write};
+use dates::Dates;
 use memory::Memory;
 use quota::Quota;
 use ticks::ExpiryClock;
@@ -43,6 +45,8 @@ pub(super) struct State {
     pub(super) kv: Machine,
     /// This node's estimate of the time by which keys expire.
     pub(super) clock: ExpiryClock,
+    /// Ties that time to the date.
+    pub(super) dates: Dates,
     pub(super) watches: Watches,
     /// The revision at which each waiting lock holder got its lock.
     pub(super) handovers: crate::kv::Handovers,
@@ -63,6 +67,7 @@ impl State {
         State {
             kv: Machine::default(),
             clock: ExpiryClock::default(),
+            dates: Dates::default(),
             watches: Watches::new(limits.history_bytes),
             handovers: Default::default(),
             journal: None,
@@ -94,6 +99,9 @@ impl State {
     /// Applies a committed entry.
     pub(super) fn apply(&mut self, index: Index, payload: Payload, raft: &Raft) -> Applied {
         let has_time = payload.time().is_some();
+        if let Payload::Date(date) = &payload {
+            self.clock.on_aged(raft, date.aged);
+        }
         self.watches.history.begin_entry(index);
         let applied = match self.journal {
             None => self.kv.apply_with(index, payload, &mut self.watches.history.previous),

@@ -26,6 +26,7 @@
 mod asking;
 mod client_admission;
 pub(super) mod committed;
+mod dates;
 mod deliveries;
 mod disk_operations;
 mod free_locks;

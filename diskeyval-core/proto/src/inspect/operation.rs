@@ -45,6 +45,8 @@ pub enum Effect {
         by: i64,
         /// The bounds, which are included.
         within: (i64, i64),
+        /// The expiry that the key gets if it has none.
+        expiry: Expiry,
     },
     /// It checks the number of keys in the range that starts with the key.
     CheckCount {
@@ -56,6 +58,20 @@ pub enum Effect {
     /// It sets a new key to this value, and lets it expire. The key of the operation is the prefix
     /// of the new one.
     Append(Bytes, Expiry),
+    /// It reports the key as the batch leaves it.
+    Get,
+    /// It deletes the range that starts with the key.
+    DeleteRange {
+        /// The first key after the range, if it has an upper bound.
+        end: Option<Bytes>,
+        /// The length of the prefix, if the range is a part of a feed.
+        feed: Option<u32>,
+    },
+    /// It reports the time. There is no key.
+    Now {
+        /// The time may go back.
+        resets: bool,
+    },
 }
 
 impl Effect {
@@ -109,10 +125,10 @@ pub fn level_three(batch: &Batch) -> impl Iterator<Item = LevelThree> {
     })
 }
 
-/// Returns `true` if a batch counts a range or appends.
+/// Returns the level of a batch, as its writer sends it.
 #[doc(hidden)]
-pub fn needs_level_four(batch: &Batch) -> bool {
-    batch.operations().any(|op| matches!(op.action, Action::CheckCount { .. } | Action::Append(..)))
+pub fn level_of(batch: &Batch) -> u16 {
+    batch.level().number()
 }
 
 /// Returns `true` if a batch is a chained update with a predecessor: it expects revision 0, which
@@ -143,9 +159,12 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
             Action::CheckCount { end, within } => Effect::CheckCount { end, within },
             Action::Append(value, expiry) => Effect::Append(value, expiry),
             Action::Delete => Effect::Delete,
-            Action::Add { by, within } => {
-                Effect::Add { by, within: within.unwrap_or((i64::MIN, i64::MAX)) }
+            Action::Add { by, within, expiry } => {
+                Effect::Add { by, within: within.unwrap_or((i64::MIN, i64::MAX)), expiry }
             }
+            Action::Get => Effect::Get,
+            Action::DeleteRange { end, feed } => Effect::DeleteRange { end, feed },
+            Action::Now { resets } => Effect::Now { resets },
         },
         needs: match op.condition {
             None => Needs::Nothing,

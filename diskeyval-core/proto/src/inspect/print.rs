@@ -170,6 +170,8 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         }
         Service::Progress => f.write_str("a successor makes progress"),
         Service::Survey(message) => write!(f, "survey: {message:?}"),
+        Service::DateRequest { .. } => f.write_str("which date?"),
+        Service::Date { date, .. } => write!(f, "my date is {date:?}"),
         Service::Unused => f.write_str("unused"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),
@@ -219,6 +221,9 @@ pub(super) fn what(f: &mut impl Write, what: &What) -> Result {
             write!(f, "{} operations#{session}.{seq}", batch.len())
         }
         What::Tick(time) => write!(f, "tick({time} ms)"),
+        What::Date { time, aged, epoch, doubt } => {
+            write!(f, "date({time} ms, aged {aged}, epoch {epoch}, doubt {doubt})")
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Answer, Needs, Read, Request};
 use crate::kv::View;
-use crate::types::{Begun, Error, Instant, Measured};
+use crate::types::{Begun, Command, Error, Instant, Measured};
 
 /// How a process enters the queue of a lock.
 #[derive(Clone, Debug, Hash, Serialize, Deserialize)]
@@ -39,6 +39,24 @@ impl Request {
                 Measured::Read.begin("get", first, now)
             }
             Request::ViewWith { .. } => Measured::Read.begin("view", b"", now),
+            _ => return None,
+        })
+    }
+
+    /// Returns the name of a read or write, for a span.
+    pub(crate) fn verb(&self) -> Option<&'static str> {
+        Some(match self {
+            Request::Write(Command::Set { .. }) => "set",
+            Request::Write(Command::Delete { .. }) => "delete",
+            Request::Write(Command::CompareAndSet { .. }) => "compare_and_set",
+            Request::Batch(_) => "batch",
+            Request::Get { .. } | Request::LookUp(..) => "get",
+            Request::Scan { .. } => "scan",
+            Request::ViewOf { .. } | Request::ViewWith { .. } => "view",
+            Request::Lease { .. } => "lease",
+            Request::EndLease { .. } => "revoke",
+            Request::Lock(_) => "lock",
+            Request::Unlock(..) => "unlock",
             _ => return None,
         })
     }

@@ -7,6 +7,8 @@
 //!    that does nothing else ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at
 //!    the same revision.
 //! 4. The *session* of a remote client is a lease without keys, whose owner is that client.
+//! 5. From level 5 on, a *calendar* ties the time to the date. An entry that sets it can let time
+//!    pass that no leader has counted. Keys age by that time, and leases do not.
 //!
 //! Each node of the trees knows the earliest time below it. That saves a second tree in the order
 //! of time, and lets a snapshot load in the order of the keys.
@@ -20,8 +22,8 @@ use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 use super::map::{
     Emptied, Map, Pair, Slot, TimedAscending, TimedEmptied, TimedMap, Value, is_small,
 };
-use crate::mutants::{Mutant, is};
-use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
+use crate::mutants::{Mutant, is, mutate};
+use crate::types::{Calendar, Date, LeaseId, PreviousEnd, Timestamp, compact, state_bytes};
 
 /// The maximum number of keys that one tick expires. The keys of a lease are never split, so the
 /// last lease of a tick may exceed it.
@@ -55,6 +57,15 @@ pub(crate) struct Expiries {
     bytes: usize,
     /// When [`LOCK_PAUSE`] ends, if it exists. A leader asks for each batch.
     lock_pause_ends_at: Option<u64>,
+    dates: Dates,
+}
+
+/// What the state knows of the date. A snapshot has it from version 5 on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Dates {
+    pub(crate) calendar: Option<Calendar>,
+    /// The latest date by an earlier calendar. The time of the cluster is never below it.
+    pub(crate) floor: u64,
 }
 
 /// When a key expires.
@@ -166,6 +177,42 @@ impl Expiries {
         self.time = self.time.max(time);
     }
 
+    pub(crate) fn dates(&self) -> Dates {
+        self.dates
+    }
+
+    /// Returns the time of the cluster.
+    pub(crate) fn date(&self) -> Timestamp {
+        let date = self.dates.calendar.map_or(0, |calendar| calendar.date_at(self.time));
+        let floor = self.dates.floor;
+        mutate!(floor, DateHasNoFloor => 0);
+        Timestamp::from_millis(date.max(floor))
+    }
+
+    /// Applies an entry that sets the calendar.
+    pub(super) fn set_date(&mut self, Date { time, aged, calendar }: Date) {
+        self.dates = Dates { calendar: Some(calendar), floor: self.date().as_millis() };
+        self.advance(time);
+        if aged == 0 || (!self.leases.is_empty() && is(Mutant::LeasesAge)) {
+            return;
+        }
+        for (id, lease) in self.leases() {
+            self.put_lease(id, Lease { ends_at: lease.ends_at.saturating_add(aged), ..lease });
+        }
+    }
+
+    /// Lets the time of the cluster go back to the date of the calendar.
+    pub(super) fn clear_floor(&mut self) {
+        self.dates.floor = 0;
+    }
+
+    /// Returns the expiry of a key that ends at a date. A leader appends no such operation before
+    /// there is a calendar.
+    pub(super) fn expiry_at(&self, date: Timestamp) -> KeyExpiry {
+        let time = self.dates.calendar.map_or(0, |calendar| calendar.time_at(date.as_millis()));
+        KeyExpiry::At(time.max(self.time))
+    }
+
     /// Returns the number of expiring keys from `lower` (inclusive) to `upper` (exclusive).
     pub(super) fn count(&self, lower: &[u8], upper: Option<&[u8]>) -> usize {
         self.keys.count(lower, upper)
@@ -192,7 +239,7 @@ impl Expiries {
     }
 
     /// Returns the earliest time at which a key without a lease expires.
-    fn earliest_key_time(&self) -> Option<u64> {
+    pub(crate) fn earliest_key_time(&self) -> Option<u64> {
         // `keys_by_lease` has one entry for each key with a lease.
         let has_key_without_lease = self.keys.len() > self.keys_by_lease.len();
         has_key_without_lease.then(|| self.keys.earliest())
@@ -439,10 +486,17 @@ impl Expiries {
         }
     }
 
-    /// Returns the hash of the expiries, the leases and the time. It is zero if there are no
-    /// expiries or leases and the time is zero.
+    /// Returns the hash of the expiries, the leases, the time and the date. It is zero for a new
+    /// state.
     pub(super) fn hash(&self) -> u128 {
-        self.hash.wrapping_add(u128::from(self.time) << 64)
+        let of_dates = self.dates.calendar.map_or(0, |Calendar { epoch, doubt }| {
+            xxh3_128(
+                [epoch.cast_unsigned(), doubt, self.dates.floor]
+                    .map(u64::to_le_bytes)
+                    .as_flattened(),
+            )
+        });
+        self.hash.wrapping_add(u128::from(self.time) << 64).wrapping_add(of_dates)
     }
 
     /// Returns all leases, for a snapshot.
@@ -490,13 +544,13 @@ pub(super) struct ExpiriesLoader {
 }
 
 impl ExpiriesLoader {
-    /// Begins with the time, the leases and their owners, from the head of a snapshot.
+    /// Begins with the time, the date, the leases and their owners, from the head of a snapshot.
     pub(super) fn new(
-        time: u64,
+        (time, dates): (u64, Dates),
         leases: Vec<(LeaseId, Lease)>,
         owners: Vec<(LeaseId, u128)>,
     ) -> ExpiriesLoader {
-        let mut expiries = Expiries { time, ..Expiries::default() };
+        let mut expiries = Expiries { time, dates, ..Expiries::default() };
         for (id, lease) in leases {
             expiries.put_lease(id, lease);
         }

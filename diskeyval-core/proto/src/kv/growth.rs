@@ -25,11 +25,14 @@ impl Growth {
                 (Some(value.len()), *expiry)
             }
             Action::Patch(patch, expiry) => (Some(patch.value_len()), *expiry),
-            Action::Add { .. } => (Some(0), Expiry::Keep),
+            Action::Add { expiry, .. } => (Some(0), *expiry),
             Action::Expire(expiry) => (None, *expiry),
             Action::Check
             | Action::CheckNone
             | Action::CheckCount { .. }
+            | Action::DeleteRange { .. }
+            | Action::Get
+            | Action::Now { .. }
             | Action::Delete
             | Action::Lease(_) => {
                 return Growth::default();
@@ -37,8 +40,7 @@ impl Growth {
         };
         let pair = |value| state_bytes::of_pair(op.key.len(), value);
         let present = map.find(&op.key).map_or(0, |found| pair(found.value.len()));
-        let begins_to_expire = matches!(expiry, Expiry::After(_) | Expiry::Lease(_))
-            && expiries.get(&op.key).is_none();
+        let begins_to_expire = expiry.is_end() && expiries.get(&op.key).is_none();
         let pairs = value.map_or(0, |value| pair(value).saturating_sub(present));
         let expiries = if begins_to_expire { state_bytes::of_expiry(op.key.len()) } else { 0 };
         let is_lock = matches!(expiry, Expiry::Lease(_)) && is_lock_key(&op.key);
@@ -72,19 +74,26 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
         let expires = |expiry| match expiry {
             Expiry::Keep => key.is_some_and(|(_, expires)| expires),
             Expiry::Never => false,
-            Expiry::After(_) | Expiry::Lease(_) => true,
+            Expiry::After(_) | Expiry::At(_) | Expiry::Lease(_) => true,
         };
         *key = match op.action {
             Action::Set(value, expiry) | Action::Append(value, expiry) => {
                 Some((value.len(), expires(expiry)))
             }
             Action::Patch(patch, expiry) => Some((patch.value_len(), expires(expiry))),
-            Action::Add { .. } => key.or(Some((0, false))),
+            Action::Add { expiry, .. } => {
+                Some((key.map_or(0, |(len, _)| len), expires(Expiry::Keep) || expiry.is_end()))
+            }
             Action::Expire(expiry) => key.map(|(len, _)| (len, expires(expiry))),
             Action::Delete => None,
-            Action::Check | Action::CheckNone | Action::CheckCount { .. } | Action::Lease(_) => {
-                *key
-            }
+            // What a range frees does not count.
+            Action::DeleteRange { .. }
+            | Action::Get
+            | Action::Now { .. }
+            | Action::Check
+            | Action::CheckNone
+            | Action::CheckCount { .. }
+            | Action::Lease(_) => *key,
         };
     }
     let bytes = |key: &[u8], state: Option<(usize, bool)>| {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::Machine;
-use crate::types::{Found, Lookup, Lookups, RangeLookup, RangeQuery, Refusal};
+use crate::types::{Found, Lookup, Lookups, RangeLookup, RangeQuery, Refusal, Versioned};
 
 /// The size of its values at which an answer takes no further value.
 const MAX_BYTES: usize = 1 << 20;
@@ -36,7 +36,7 @@ impl Machine {
 
         let mut key_bytes = 0;
         let mut ranges = Vec::with_capacity(queries.len());
-        for RangeQuery { range, reversed, limit } in queries {
+        for RangeQuery { range, reversed, limit, keys_only } in queries {
             let end = range.end().map(|end| &end[..]);
             let mut stored = self.map().range(range.start(), end);
             let in_order =
@@ -49,7 +49,10 @@ impl Machine {
                     let what = "list of keys in the ranges of a transaction";
                     return Err(Refusal::TooLarge { what, size: key_bytes, limit: MAX_KEY_BYTES });
                 }
-                pairs.push((key, with_value(pair.found())));
+                let found = pair.found();
+                let without_value =
+                    || Lookup::Found(Versioned { value: Bytes::new(), revision: found.revision });
+                pairs.push((key, if *keys_only { without_value() } else { with_value(found) }));
             }
             ranges.push(RangeLookup { count: self.map().count(range.start(), end) as u64, pairs });
         }

@@ -1,7 +1,9 @@
 //! The replicated state: keys, sessions and members. Only applied entries change it.
 
 mod batch;
+mod ranges;
 mod relocate;
+mod reports;
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -146,6 +148,10 @@ impl Machine {
         self.advance_time(&payload);
         match payload {
             Payload::Noop => Applied::Nothing,
+            Payload::Date(date) => {
+                self.expiries_mut().set_date(date);
+                Applied::Nothing
+            }
             Payload::Genesis(genesis) => {
                 self.cluster = Some(genesis.cluster);
                 self.members = Some(genesis.members.into());
@@ -189,6 +195,8 @@ impl Machine {
     fn advance_time(&mut self, payload: &Payload) {
         if let Some(time) = payload.time()
             && time > self.expiries.time()
+            // The former calendar must not see the later time.
+            && !matches!(payload, Payload::Date(_))
         {
             if matches!(payload, Payload::Write(_)) && is(Mutant::DeadlineFromFormerTime) {
                 return;

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::View;
 use super::pairs::Copies;
 use crate::mutants::mutate;
-use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
+use crate::types::{ClientKey, Error, IntoBytes, KeyRange, Refusal, Versioned};
 
 /// The maximum number of pairs of one page.
 pub const MAX_PAIRS: usize = 1000;
@@ -115,6 +115,12 @@ pub struct Page {
     pub next: Option<Scan>,
 }
 
+impl<T: IntoBytes> From<core::ops::Range<T>> for Scan {
+    fn from(range: core::ops::Range<T>) -> Scan {
+        KeyRange::from(range).into()
+    }
+}
+
 impl From<KeyRange> for Scan {
     fn from(range: KeyRange) -> Scan {
         Scan {
@@ -219,7 +225,7 @@ impl View {
             page.count = view.count(&scan.range) as u64;
             return page;
         }
-        let mut range = view.pairs(&scan.range);
+        let mut range = view.selected_pairs(&scan.range);
         let mut copies = Copies::default();
         let mut next = || if scan.reversed { range.next_back() } else { range.next() };
         let mut room = scan.limit.clamp(1, MAX_PAIRS);

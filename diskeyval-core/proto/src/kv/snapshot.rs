@@ -10,6 +10,7 @@
 //!                     hash of the state)
 //!          | the same, and postcard(time, leases) from version 2 on
 //!          | the same, and postcard(first revision of level 3, latest deletions) from version 3 on
+//!          | the same, and postcard(calendar, floor of the date) from version 5 on
 //!          | the same, and postcard(owners of leases, writes of clients) if there are any
 //! pair     = u32 length of key, u32 length of value, u64 revision, key, value
 //!          | the same, and the expiry from version 2 on:
@@ -37,7 +38,7 @@ use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::{Deletions, StoredDeletions};
-use crate::kv::expiries::{Expiries, ExpiriesLoader, KeyExpiry, Lease, MAX_LEASES};
+use crate::kv::expiries::{Dates, Expiries, ExpiriesLoader, KeyExpiry, Lease, MAX_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied, Slot, is_small};
 use crate::kv::sessions::{Session, Sessions};
@@ -269,6 +270,9 @@ fn write_prefix(output: &mut BytesMut, snapshot: &Snapshot) {
         if let Some(deletions) = machine.deletions().stored() {
             write_head(&mut bytes, &deletions);
         }
+        if machine.level() >= Level::Five {
+            write_head(&mut bytes, &machine.expiries().dates());
+        }
         let owners = machine.expiries().owners();
         if !owners.is_empty() {
             write_head(&mut bytes, &OfClients { owners, sessions: machine.clients().table() });
@@ -479,6 +483,7 @@ fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
         2 => Level::Two,
         3 => Level::Three,
         4 => Level::Four,
+        5 => Level::Five,
         newer => return Err(NotASnapshot::Newer(newer)),
     };
     Ok(Some((level, len as usize)))
@@ -494,24 +499,28 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
         postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
-        Level::Two | Level::Three | Level::Four => {
+        Level::Two | Level::Three | Level::Four | Level::Five => {
             postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?
         }
     };
     let (deletions, after) = match level {
         Level::One | Level::Two => (None, after),
-        Level::Three | Level::Four => {
+        Level::Three | Level::Four | Level::Five => {
             let (deletions, after) =
                 postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?;
             (Some(deletions), after)
         }
     };
+    let (dates, after) = match level {
+        Level::One | Level::Two | Level::Three | Level::Four => (Dates::default(), after),
+        Level::Five => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
+    };
     let (of_clients, after) = match (level, after) {
         (Level::One, _) | (_, []) => (OfClients::default(), after),
         _ => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
     };
-    let partial =
-        Partial::new(level, head, timing, deletions, of_clients).ok_or(NotASnapshot::Malformed)?;
+    let partial = Partial::new(level, head, (timing, dates), deletions, of_clients)
+        .ok_or(NotASnapshot::Malformed)?;
     if !after.is_empty() {
         return Err(NotASnapshot::Malformed);
     }
@@ -544,7 +553,7 @@ impl Partial {
     fn new(
         level: Level,
         head: Head,
-        timing: Timing,
+        (timing, dates): (Timing, Dates),
         deletions: Option<StoredDeletions>,
         of_clients: OfClients,
     ) -> Option<Partial> {
@@ -561,7 +570,7 @@ impl Partial {
         let sessions = (Sessions::from_table(sessions, last.index.0)?, clients);
         let time = timing.time;
         mutate!(time, TimeNotInSnapshot => 0);
-        let expiries = ExpiriesLoader::new(time, timing.leases, of_clients.owners);
+        let expiries = ExpiriesLoader::new((time, dates), timing.leases, of_clients.owners);
         mutate!(deletions, DeletionsNotInSnapshot => None);
         Some(Partial {
             level,

@@ -2,6 +2,7 @@
 
 mod lent;
 
+use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
@@ -13,7 +14,10 @@ use bytes::Bytes;
 use super::Expiries;
 use super::deletions::Deletions;
 use super::map::{Key, Map, Range, Slot};
-use crate::types::{Found, KeyRange, Lifetime, Position, Update, Versioned, state_bytes};
+use crate::text::escape;
+use crate::types::{
+    Error, Found, KeyRange, Lifetime, Position, Refusal, Update, Versioned, counter, state_bytes,
+};
 use lent::Lent;
 
 /// Snapshot of all keys at one moment. Later writes do not change it. Creating and cloning one
@@ -131,6 +135,28 @@ impl View {
         self.map.range(range.start(), range.end().map(|end| &end[..]))
     }
 
+    /// Works like [`pairs`](View::pairs), and leaves out the other keys between a feed's entries.
+    pub(super) fn selected_pairs(
+        &self,
+        range: &KeyRange,
+    ) -> impl DoubleEndedIterator<Item = (Key<'_>, Found<'_>)> + use<'_> {
+        let selects = selector(range);
+        self.pairs(range).filter(move |(key, _)| selects(*key))
+    }
+
+    /// Returns the value of a counter. A key that does not exist counts as 0.
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`] if the value is no counter.
+    pub fn counter(&self, key: impl AsRef<[u8]>) -> Result<i64, Error> {
+        let key = key.as_ref();
+        self.find(key).map_or(Some(0), |found| counter(found.value)).ok_or_else(|| {
+            let why =
+                format!("the key \"{}\" holds no counter (it is no decimal number)", escape(key));
+            Refusal::Codec { why }.into()
+        })
+    }
+
     /// Returns how long a key still lived when the view was created. `None`: it does not expire, or
     /// does not exist.
     #[doc(alias = "ttl")]
@@ -238,8 +264,12 @@ impl View {
     ) {
         let mut joined_key = Vec::new();
         self.map_range(range).walk(|pair| {
-            let found = pair.found();
-            each(pair.key().join(&mut joined_key), found.value, found.revision)
+            let (key, found) = (pair.key().join(&mut joined_key), pair.found());
+            if range.selects(key) {
+                each(key, found.value, found.revision)
+            } else {
+                ControlFlow::Continue(())
+            }
         });
     }
 
@@ -261,7 +291,10 @@ impl View {
         &self,
         range: &KeyRange,
     ) -> impl DoubleEndedIterator<Item = (&Bytes, &Versioned)> + use<'_> {
-        self.map_range(range).map(|pair| self.lent.lend(pair))
+        let selects = selector(range);
+        self.map_range(range)
+            .filter(move |pair| selects(pair.key()))
+            .map(|pair| self.lent.lend(pair))
     }
 
     /// Returns all keys with their values, sorted by the bytes of the keys.
@@ -269,6 +302,12 @@ impl View {
     pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Versioned)> {
         self.map.iter().map(|pair| self.lent.lend(pair))
     }
+}
+
+/// Returns the test whether a key within the bounds of a range belongs to it.
+fn selector(range: &KeyRange) -> impl Fn(Key<'_>) -> bool + use<> {
+    let feed = range.feed_prefix_len().map(|_| range.clone());
+    move |key| feed.as_ref().is_none_or(|feed| feed.selects(key.join(&mut Vec::new())))
 }
 
 /// The pairs of a range, as their leaves hold them.

@@ -382,7 +382,11 @@ impl Common {
         let members = match &entry.payload {
             Payload::Genesis(genesis) => Some(genesis.members.clone()),
             Payload::Members(members) => Some(members.clone()),
-            Payload::Noop | Payload::OpenSession(_) | Payload::Write(_) | Payload::Tick(_) => None,
+            Payload::Noop
+            | Payload::OpenSession(_)
+            | Payload::Date(_)
+            | Payload::Write(_)
+            | Payload::Tick(_) => None,
         };
         let index = self.log.push(entry);
         if let Some(members) = members {

@@ -245,6 +245,7 @@ fn is_well_formed(append: &Append, entries: &[Entry]) -> bool {
         | Payload::Members(_)
         | Payload::OpenSession(_)
         | Payload::Write(_)
+        | Payload::Date(_)
         | Payload::Tick(_) => true,
     });
     let begins_with_genesis = match entries.first() {

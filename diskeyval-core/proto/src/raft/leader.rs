@@ -45,7 +45,7 @@ use crate::raft::repair::state_hash::Comparison;
 use crate::raft::{Raft, Role};
 use crate::small::SmallMap;
 use crate::types::{
-    CloseReason, Deadline, Entry, EntryId, Incarnation, Index, Instant, NodeId, Operations,
+    CloseReason, Deadline, Entry, EntryId, Incarnation, Index, Instant, Level, NodeId, Operations,
     Payload, Placeholder, SessionId, Timer,
 };
 
@@ -384,6 +384,11 @@ impl Raft {
         session: SessionId,
         operations: &mut Operations,
     ) {
+        let has_level = self.common.log.level() >= Level::Five;
+        mutate!(has_level, CounterRaisesLevel => true);
+        if placeholder == Placeholder::CounterExpiry && has_level {
+            operations.fill_in_counter_expiry();
+        }
         if let Role::Leader(leader) = &mut self.role {
             let index = self.common.log.last().index.next();
             leader.chains.fill_in(placeholder, session, operations, index);

@@ -161,6 +161,7 @@ impl Log {
             | Payload::Members(_)
             | Payload::OpenSession(_)
             | Payload::Write(_)
+            | Payload::Date(_)
             | Payload::Tick(_) => {
                 assert!(self.genesis.is_some(), "the first entry is a genesis");
             }

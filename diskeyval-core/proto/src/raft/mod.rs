@@ -238,6 +238,10 @@ impl Raft {
                 }
                 None
             }
+            Received::DurableMessage(message) if self.is_refused_after_leap(from, &message) => {
+                self.follow_leap(message.term());
+                None
+            }
             Received::DurableMessage(message) => {
                 self.receive_durable_message(from, incarnation, message)?
             }

@@ -347,6 +347,8 @@ struct StoredSettings {
     highest_protocol: Option<u16>,
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     applies_later: bool,
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    is_upgraded: bool,
     /// The answers of the resolver are recorded as inputs.
     #[serde(skip)]
     listener: Option<(core::net::SocketAddr, Option<Address>)>,

@@ -3,7 +3,7 @@
 //! The requests of a lock are ordinary batches, so they are known by their shape. In the queue of a
 //! lock, a write may only:
 //!
-//! 1. check keys;
+//! 1. check or read keys;
 //! 2. set the key that names a lease, with that lease, which enters the queue;
 //! 3. delete such a key in a batch that revokes its lease, as `unlock --force` does;
 //! 4. delete a stray key.
@@ -47,7 +47,10 @@ fn decode_and_check(content: &Content) -> Result<(), Refusal> {
 /// # Errors
 /// [`Refusal::BadBatch`] if they change the queue of a lock as no lock does.
 pub fn check_lock_keys(ops: &[Op]) -> Result<(), Refusal> {
-    for op in ops.iter().filter(|op| !op.action.is_check()) {
+    // A range deletion skips the keys of locks when it is applied.
+    let changes_its_key =
+        |op: &&Op| !op.action.is_check() && !op.action.is_report() && op.range().is_none();
+    for op in ops.iter().filter(changes_its_key) {
         let Some((name, named_lease)) = parse_queue_key(&op.key) else { continue };
         let is_allowed = match (&op.action, named_lease) {
             (Action::Set(_, Expiry::Lease(lease)), Some(named)) => *lease == named,

@@ -40,7 +40,7 @@ pub(crate) fn check_size(content: &Content, limits: &Limits) -> Result<(), Refus
     // As large as the largest compare-and-set, for which every buffer has room.
     check_part("batch", operations.bytes.len(), limits.max_key + 2 * limits.max_value)?;
     for op in operations.iter() {
-        if let Action::CheckCount { end, .. } = &op.action {
+        if let Action::CheckCount { end, .. } | Action::DeleteRange { end, .. } = &op.action {
             check_bounds(&op.key, end.as_ref(), limits)?;
             continue;
         }

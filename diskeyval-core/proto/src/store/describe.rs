@@ -101,6 +101,12 @@ fn payload(payload: &Payload) -> String {
         Payload::Members(members) => format!("{} members", members.seats.len()),
         Payload::OpenSession(owner) => format!("a session of {}", owner.node),
         Payload::Tick(time) => format!("the time is {time} ms"),
+        Payload::Date(date) => format!(
+            "the time is {} ms, which is {} ms since 1970, and keys age by {} ms",
+            date.time,
+            date.calendar.date_at(date.time),
+            date.aged
+        ),
         Payload::Write(write) => {
             let number = format!("write {}.{}", write.session, write.seq);
             let (verb, key, value) = match &write.content {

@@ -20,9 +20,9 @@ use crate::types::{ClusterId, EntryId, Incarnation, NodeId};
 /// The size of the file.
 pub const SIZE: u64 = 2 * BLOCK;
 
-/// The highest version of its format. It is a property of the directory: versions 2 to 4 have the
+/// The highest version of its format. It is a property of the directory: versions 2 to 5 have the
 /// same content as version 1, and keep programs away that do not understand the log or the state.
-pub(super) const FORMAT: u16 = 4;
+pub(super) const FORMAT: u16 = 5;
 
 /// The largest number of segments that can be named at once.
 pub(super) const MAX_SEGMENTS: usize = 120;

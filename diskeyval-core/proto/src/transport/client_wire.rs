@@ -146,6 +146,20 @@ pub(crate) enum ClientQuestion {
         ranges: Vec<PartOfRange>,
         read: Consistency,
     },
+    /// As `Scan`, for the entries of a feed whose prefix has this length. Version 9.
+    ScanOfFeed {
+        scan: PartOfScan,
+        read: Consistency,
+        prefix_len: u32,
+    },
+    /// As `Reads`. Each range says whether its values are left empty. Version 9.
+    Listings {
+        #[serde(deserialize_with = "bounded::<MOST_LOOKED_UP, _, _>")]
+        keys: Vec<Bytes>,
+        #[serde(deserialize_with = "bounded::<MAX_OPERATIONS, _, _>")]
+        ranges: Vec<(PartOfRange, bool)>,
+        read: Consistency,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -172,7 +186,7 @@ impl From<&RangeQuery> for PartOfRange {
 
 impl From<PartOfRange> for RangeQuery {
     fn from(PartOfRange { range, limit, reversed }: PartOfRange) -> RangeQuery {
-        RangeQuery { range: range.into(), reversed, limit }
+        RangeQuery { range: range.into(), reversed, limit, keys_only: false }
     }
 }
 

@@ -194,6 +194,17 @@ with_table! {
         /// A question between Redis servers, or a reply to it.
         #[row(32, since 8, Other, kind 48 "survey")]
         Survey(SurveyMessage),
+        /// Answer at once with `Date`. The dates of these voters were ahead by so many milliseconds
+        /// when I asked last.
+        #[row(33, since 8, Routine, kind 4 "ping")]
+        DateRequest {
+            question: u64,
+            #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
+            wrong: Vec<(NodeId, i64)>,
+        },
+        /// My date, in milliseconds since 1970, if I know it.
+        #[row(34, since 8, Routine, kind 4 "ping")]
+        Date { question: u64, date: Option<u64> },
     }
 }
 

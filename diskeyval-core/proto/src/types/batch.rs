@@ -10,7 +10,7 @@ mod patch;
 mod placeholder;
 mod result;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,18 +21,20 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::{Expect, Expiry, Found, IntoBytes, KeyRange, LeaseId, Level, is_in_queue};
+pub(in crate::types) use append::is_appended;
 pub use append::{appended_from, appended_key, prefix_of_appended};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
 pub use patch::{Kept, Patch};
 pub use placeholder::ChainLink;
 pub(crate) use placeholder::Placeholder;
-pub(crate) use result::WriteResult;
 pub use result::{BatchResult, OpResult};
+pub(crate) use result::{WriteResult, pack_value};
 
 /// The largest number of operations in a batch.
 pub const MAX_OPERATIONS: usize = 1024;
 
+const REVERSED_RANGE: &str = "has a range that ends before it starts: exchange its bounds";
 const EMPTY_BOUNDS: &str = "has bounds that no number fits";
 
 /// Several operations that are applied together, in order, as one log entry. Each one sees the
@@ -89,6 +91,8 @@ pub enum Action {
         by: i64,
         /// The bounds of the sum.
         within: Option<(i64, i64)>,
+        /// The expiry that the key gets if it has none.
+        expiry: Expiry,
     },
     /// Concerns a lease, and no key.
     Lease(LeaseAction),
@@ -105,6 +109,20 @@ pub enum Action {
     /// Sets a new key, whose last digits are filled in when the batch is applied
     /// (`batch/append.rs`).
     Append(Bytes, Expiry),
+    /// Reports the key as the batch leaves it.
+    Get,
+    /// Deletes the keys of the range that starts with this one, but for those of locks.
+    DeleteRange {
+        /// The first key after the range, if it has an upper bound.
+        end: Option<Bytes>,
+        /// The length of the prefix, if only the entries of a feed are deleted.
+        feed: Option<u32>,
+    },
+    /// Reports the time of the cluster, and concerns no key.
+    Now {
+        /// Forgets the dates that were reported before, so that the time may go back.
+        resets: bool,
+    },
 }
 
 /// What an operation does to a lease. Nodes send these for their programs.
@@ -122,6 +140,30 @@ impl Action {
     /// Returns `true` if an operation that does not match ends even an independent batch.
     pub(crate) fn is_check(&self) -> bool {
         matches!(self, Action::Check | Action::CheckNone | Action::CheckCount { .. })
+    }
+
+    /// Returns `true` for the operations that are carried out even if the batch has no effect.
+    pub(crate) fn is_report(&self) -> bool {
+        matches!(self, Action::Get | Action::Now { .. })
+    }
+
+    /// Returns the expiry that the operation names.
+    pub(crate) fn expiry(&self) -> Option<Expiry> {
+        match self {
+            Action::Set(_, expiry)
+            | Action::Patch(_, expiry)
+            | Action::Append(_, expiry)
+            | Action::Expire(expiry)
+            | Action::Add { expiry, .. } => Some(*expiry),
+            Action::Check
+            | Action::CheckNone
+            | Action::CheckCount { .. }
+            | Action::Delete
+            | Action::DeleteRange { .. }
+            | Action::Lease(_)
+            | Action::Get
+            | Action::Now { .. } => None,
+        }
     }
 }
 
@@ -177,9 +219,10 @@ impl Op {
     /// let has_room = Op::check_count(KeyRange::prefix("seats/"), 0..=9);
     /// let at_most_ten = Batch::from([has_room, Op::set("seats/ann", "")]);
     /// ```
-    pub fn check_count(range: KeyRange, within: RangeInclusive<u64>) -> Op {
+    pub fn check_count(range: impl Into<KeyRange>, within: RangeInclusive<u64>) -> Op {
+        let range = range.into();
         let mistake = if range.is_reversed() {
-            Some("has a range that ends before it starts: exchange its bounds")
+            Some(REVERSED_RANGE)
         } else if within.is_empty() {
             Some(EMPTY_BOUNDS)
         } else {
@@ -194,8 +237,8 @@ impl Op {
     /// commits. [`BatchResult::appended`] returns the name, and [`KeyRange::feed`] the range of all
     /// such names.
     ///
-    /// It does not match if a key would sort at or above the new one among the appended keys, as
-    /// after an import into a new cluster.
+    /// It does not match if an entry of the feed would sort at or above the new one, as after an
+    /// import into a new cluster.
     #[doc(alias = "versionstamp")]
     #[doc(alias = "sequential")]
     pub fn append(prefix: impl IntoBytes, value: impl IntoBytes) -> Op {
@@ -237,31 +280,73 @@ impl Op {
     /// Returns the level of a log entry with this operation.
     fn level(&self) -> Level {
         match (&self.action, &self.condition) {
+            (Action::Get | Action::DeleteRange { .. } | Action::Now { .. }, _) => Level::Five,
+            (Action::Add { expiry, .. }, _) if expiry.is_end() => Level::Five,
+            _ if self.needs_date() => Level::Five,
             (Action::CheckCount { .. } | Action::Append(..), _) => Level::Four,
             (Action::Patch(..), _) | (_, Some(Condition::AbsentSince(_))) => Level::Three,
             _ => Level::Two,
         }
     }
 
+    /// Returns `true` if the state must know the date to carry out the operation.
+    pub(crate) fn needs_date(&self) -> bool {
+        matches!(self.action, Action::Now { .. })
+            || matches!(self.action.expiry(), Some(Expiry::At(_)))
+    }
+
     /// Returns the lease that the operation names.
     pub(crate) fn named_lease(&self) -> Option<LeaseId> {
-        match &self.action {
-            Action::Lease(LeaseAction::Renew(lease) | LeaseAction::Revoke(lease))
-            | Action::Set(_, Expiry::Lease(lease))
-            | Action::Patch(_, Expiry::Lease(lease))
-            | Action::Append(_, Expiry::Lease(lease))
-            | Action::Expire(Expiry::Lease(lease)) => Some(*lease),
-            Action::Lease(LeaseAction::Grant(_))
-            | Action::Set(..)
-            | Action::Patch(..)
-            | Action::Append(..)
-            | Action::CheckCount { .. }
-            | Action::Expire(_)
-            | Action::Check
-            | Action::CheckNone
-            | Action::Delete
-            | Action::Add { .. } => None,
+        match (&self.action, self.action.expiry()) {
+            (Action::Lease(LeaseAction::Renew(lease) | LeaseAction::Revoke(lease)), _) => {
+                Some(*lease)
+            }
+            (_, Some(Expiry::Lease(lease))) => Some(lease),
+            _ => None,
         }
+    }
+
+    /// Returns the range that the operation counts or deletes.
+    pub(crate) fn range(&self) -> Option<KeyRange> {
+        let (end, feed) = match &self.action {
+            Action::CheckCount { end, .. } => (end, None),
+            Action::DeleteRange { end, feed } => (end, *feed),
+            _ => return None,
+        };
+        Some(KeyRange::new(self.key.clone(), end.clone()).of_feed(feed))
+    }
+
+    /// Reads a key as the batch leaves it, also if the batch has no effect.
+    /// [`BatchResult::got`] returns the value. No later operation may change the key.
+    ///
+    /// ```
+    /// # use diskeyval_proto as diskeyval_core;
+    /// use diskeyval_core::{Batch, Expect, Op};
+    ///
+    /// // A repeated request gets the answer of the first one.
+    /// let answer = Op::set("answers/7", "paid").only_if(Expect::Absent);
+    /// let once = Batch::from([answer, Op::add("payments", 1), Op::get("answers/7")]);
+    /// ```
+    pub fn get(key: impl IntoBytes) -> Op {
+        Op::new(key, Action::Get)
+    }
+
+    /// Reads the time of the cluster, also if the batch has no effect. The result is
+    /// [`OpResult::Time`].
+    pub fn now() -> Op {
+        Op::new(Bytes::new(), Action::Now { resets: false })
+    }
+
+    /// Deletes all keys of a range, but for those of locks.
+    ///
+    /// The ranges of one batch may span 4096 keys with 64 MiB. Beyond that, the operation deletes
+    /// nothing, and its result is [`OpResult::OutOfRange`]. `Store::delete_range` has no limit.
+    pub fn delete_range(range: impl Into<KeyRange>) -> Op {
+        let range = range.into();
+        let action =
+            Action::DeleteRange { end: range.end().cloned(), feed: range.feed_prefix_len() };
+        let mistake = range.is_reversed().then_some(REVERSED_RANGE);
+        Op { mistake, ..Op::new(range.start().clone(), action) }
     }
 
     /// Deletes a key. It matches even if there is no such key.
@@ -273,10 +358,11 @@ impl Op {
     /// and `i64::MAX`, such as `-5` or `0`; a key that does not exist counts as 0.
     #[doc(alias = "increment")]
     pub fn add(key: impl IntoBytes, by: i64) -> Op {
-        Op::new(key, Action::Add { by, within: None })
+        Op::new(key, Action::Add { by, within: None, expiry: Expiry::Keep })
     }
 
-    /// Lets the key of a [`set`](Op::set) or an [`append`](Op::append) expire.
+    /// Lets the key of a [`set`](Op::set) or an [`append`](Op::append) expire. The counter of an
+    /// [`add`](Op::add) gets the expiry only if it has none, so later additions do not prolong it.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -288,24 +374,25 @@ impl Op {
     #[must_use]
     #[doc(alias = "ttl")]
     pub fn expires(self, expiry: impl Into<Expiry>) -> Op {
-        match self.action {
-            Action::Set(..) | Action::Append(..) => self.with_expiry(expiry.into()),
-            _ => Op {
-                mistake: Some(
-                    "has an expiry, and only `set` and `append` take one: add an `expire`, or \
-                     call `add_expiring`",
-                ),
-                ..self
-            },
+        match (&self.action, expiry.into()) {
+            (Action::Add { .. }, Expiry::Never) => self.with_expiry(Expiry::Keep),
+            (Action::Set(..) | Action::Append(..) | Action::Add { .. }, expiry) => {
+                self.with_expiry(expiry)
+            }
+            _ => {
+                let mistake = "has an expiry, and only `set`, `append` and `add` take one";
+                Op { mistake: Some(mistake), ..self }
+            }
         }
     }
 
     fn with_expiry(mut self, expiry: Expiry) -> Op {
         match expiry.checked() {
             Ok(checked) => match &mut self.action {
-                Action::Set(_, expiry) | Action::Append(_, expiry) | Action::Expire(expiry) => {
-                    *expiry = checked
-                }
+                Action::Set(_, expiry)
+                | Action::Append(_, expiry)
+                | Action::Expire(expiry)
+                | Action::Add { expiry, .. } => *expiry = checked,
                 _ => {}
             },
             Err(mistake) => self.mistake = Some(mistake),
@@ -329,9 +416,11 @@ impl Op {
         if self.condition.replace(condition).is_some() {
             self.mistake = Some("has two conditions: add a `check` for the other one");
         }
-        if matches!(self.action, Action::CheckCount { .. } | Action::Append(..)) {
+        let has_no_single_key = self.range().is_some() || matches!(self.action, Action::Append(..));
+        if has_no_single_key || self.action.is_report() {
             self.mistake = Some(
-                "has a condition, which `check_count` and `append` do not take: add a `check`",
+                "has a condition, which `append`, `get`, `now` and operations on ranges do not \
+                 take: add a `check`",
             );
         }
         self
@@ -379,6 +468,12 @@ impl<const N: usize> From<[Op; N]> for Batch {
     }
 }
 
+impl FromIterator<Op> for Batch {
+    fn from_iter<I: IntoIterator<Item = Op>>(ops: I) -> Batch {
+        Vec::from_iter(ops).into()
+    }
+}
+
 impl From<Op> for Batch {
     fn from(op: Op) -> Batch {
         [op].into()
@@ -406,6 +501,7 @@ fn mistake(ops: &[Op]) -> Option<String> {
     }
     // The checks of each key since its last change. They concern the same state of it.
     let mut checks: BTreeMap<&Bytes, &Expect> = BTreeMap::new();
+    let mut read: BTreeSet<&Bytes> = BTreeSet::new();
     for (place, op) in ops.iter().enumerate() {
         let nth = place + 1;
         if let Some(mistake) = op.mistake {
@@ -415,7 +511,15 @@ fn mistake(ops: &[Op]) -> Option<String> {
             }
             return Some(format!("operation {nth} {mistake}"));
         }
+        if !read.is_empty() && changes_any(op, &read) {
+            return Some(format!(
+                "operation {nth} changes a key that an earlier `get` reads, which returns what the \
+                 batch leaves: put the `get` last"
+            ));
+        }
         match (&op.action, &op.condition) {
+            (Action::Get, _) => _ = read.insert(&op.key),
+            (Action::DeleteRange { .. }, _) => checks.clear(),
             (Action::Check, Some(Condition::Is(expect))) => {
                 if checks.insert(&op.key, expect).is_some_and(|other| other.excludes(expect)) {
                     return Some(format!(
@@ -427,6 +531,16 @@ fn mistake(ops: &[Op]) -> Option<String> {
         }
     }
     None
+}
+
+/// Returns `true` if an operation changes one of these keys by its name.
+fn changes_any(op: &Op, keys: &BTreeSet<&Bytes>) -> bool {
+    match (&op.action, op.range()) {
+        (Action::Lease(_) | Action::Append(..), _) => false,
+        (action, _) if action.is_check() || action.is_report() => false,
+        (_, Some(range)) => keys.iter().any(|key| range.contains(key)),
+        (_, None) => keys.contains(&op.key),
+    }
 }
 
 impl Batch {
@@ -451,6 +565,11 @@ impl Batch {
     /// Returns `true` if there is no operation.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    #[cfg(any(test, feature = "inspect"))]
+    pub(crate) fn level(&self) -> Level {
+        self.operations.level
     }
 
     pub(crate) fn first_key(&self) -> &[u8] {
@@ -548,10 +667,11 @@ mod tests {
         refused(Op::append("feed/", "v").only_if(Expect::Absent), "do not take");
         refused(Op::expire("k", Duration::MAX), "between 10 ms and 10 years");
         refused(Op::expire("k", Expiry::Keep), "changes nothing");
-        refused(
-            Op::add("k", 1).expires(Duration::from_secs(1)),
-            "only `set` and `append` take one",
-        );
+        refused(Op::delete("k").expires(Duration::from_secs(1)), "`append` and `add` take one");
+        refused(Op::delete_range("b".."a"), "ends before it starts");
+        refused(Op::get("k").only_if_exists(), "do not take");
+        refused([Op::get("k"), Op::add("k", 1)], "operation 2 changes a key that an earlier `get`");
+        refused([Op::get("k"), Op::delete_range("a".."z")], "put the `get` last");
     }
 
     #[test]

@@ -18,8 +18,8 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use crate::types::{
-    Action, ClientWrite, ClusterId, Command, Expect, Incarnation, LeaseAction, Level, Membership,
-    NodeId, Operations, Term, compact, state_bytes,
+    Action, ClientWrite, ClusterId, Command, Date, Expect, Incarnation, LeaseAction, Level,
+    Membership, NodeId, Operations, Term, compact, state_bytes,
 };
 
 /// Content of a log entry.
@@ -38,6 +38,8 @@ pub(crate) enum Payload {
     Write(Write),
     /// The time in milliseconds. What is due by then expires.
     Tick(u64),
+    /// Ties the time to the date.
+    Date(Date),
 }
 
 /// Id of a session: the index of the log entry that opened it.
@@ -163,6 +165,7 @@ impl Payload {
         match self {
             Payload::Write(write) => write.content.level(),
             Payload::Tick(_) => Level::Two,
+            Payload::Date(_) => Level::Five,
             Payload::Genesis(_) | Payload::Noop | Payload::Members(_) | Payload::OpenSession(_) => {
                 Level::One
             }
@@ -175,7 +178,7 @@ impl Payload {
             Payload::Write(Write { content: Content::Batch(operations), .. }) => {
                 Some(operations.time)
             }
-            Payload::Tick(time) => Some(*time),
+            Payload::Tick(time) | Payload::Date(Date { time, .. }) => Some(*time),
             _ => None,
         }
     }
@@ -231,10 +234,12 @@ enum Head {
     Set(WriteHead),
     Delete(WriteHead),
     CompareAndSet(WriteHead, ExpectHead),
-    /// Level 2, like all below.
+    /// Level 2, like the next two.
     Batch(BatchHead),
     Tick(u64),
     ClientBatch(ClientWrite, BatchHead),
+    /// Level 5.
+    Date(Date),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -278,6 +283,7 @@ impl Entry {
                 boot: owner.boot,
             },
             Payload::Tick(time) => Head::Tick(time),
+            Payload::Date(date) => Head::Date(date),
         };
         let mut bytes = BytesMut::new();
         write_head(&mut bytes, &(term, head));
@@ -461,6 +467,7 @@ fn decode(bytes: &Bytes) -> Result<(Term, Payload), NotAnEntry> {
             write(&head, Command::CompareAndSet { key, expect, value })
         }
         Head::Tick(time) => Payload::Tick(time),
+        Head::Date(date) => Payload::Date(date),
         Head::Batch(head) => {
             let rest = bytes.slice(at..);
             at = bytes.len();
@@ -476,7 +483,7 @@ fn decode(bytes: &Bytes) -> Result<(Term, Payload), NotAnEntry> {
         Payload::Genesis(genesis) => genesis.members.is_valid(),
         Payload::Members(members) => members.is_valid(),
         Payload::Write(write) => (1..MAX_SEQ).contains(&write.seq) && write.floor <= write.seq,
-        Payload::Noop | Payload::OpenSession(_) | Payload::Tick(_) => true,
+        Payload::Noop | Payload::OpenSession(_) | Payload::Tick(_) | Payload::Date(_) => true,
     };
     if valid && at == bytes.len() { Ok((term, payload)) } else { Err(NotAnEntry) }
 }
@@ -555,7 +562,7 @@ mod tests {
     use core::assert_matches;
 
     use super::*;
-    use crate::types::{Batch, ClientKey, ClientNumber, LeaseId, Op, Seat};
+    use crate::types::{Batch, Calendar, ClientKey, ClientNumber, LeaseId, Op, Seat};
     use proptest::prelude::*;
 
     fn members() -> Membership {
@@ -601,6 +608,7 @@ mod tests {
             )),
             write(Content::Batch(of_client(Op::set("k", "v")))),
             Payload::Tick(u64::MAX),
+            Payload::Date(Date { time: 9, aged: 8, calendar: Calendar { epoch: -7, doubt: 6 } }),
         ]
     }
 

@@ -280,6 +280,11 @@ impl fmt::Display for Refusal {
                 "the range has more than the {limit} keys that a transaction can read: give its \
                  scan a lower `limit`, or use `count`"
             ),
+            Refusal::TooLarge { what: "cost", size, limit } => write!(
+                f,
+                "the cost of {size} is above the limit of {limit} for a whole window, so it is \
+                 never granted"
+            ),
             Refusal::TooLarge { what, size, limit } => {
                 write!(f, "the {what} has {size} bytes, and the limit is {limit}")
             }

@@ -4,12 +4,12 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::LeaseId;
+use super::{LeaseId, Timestamp};
 
 /// When a key expires.
 ///
-/// A key never expires early. It is gone soon after its time, as long as there is a leader: time
-/// without one hardly counts, so that an outage ends no leases.
+/// A key never expires early. It is gone soon after its time, as long as there is a leader. Keys
+/// also age while the cluster is stopped. Leases do not, so that an outage ends none.
 #[doc(alias = "ttl")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -23,11 +23,19 @@ pub enum Expiry {
     After(Duration),
     /// When this lease ends.
     Lease(LeaseId),
+    /// At this date of the cluster's time. A date in the past lets the key expire at once.
+    At(Timestamp),
 }
 
 impl From<Duration> for Expiry {
     fn from(ttl: Duration) -> Expiry {
         Expiry::After(ttl)
+    }
+}
+
+impl From<Timestamp> for Expiry {
+    fn from(date: Timestamp) -> Expiry {
+        Expiry::At(date)
     }
 }
 
@@ -61,8 +69,13 @@ impl Expiry {
     pub(crate) fn checked(self) -> Result<Expiry, &'static str> {
         match self {
             Expiry::After(ttl) => whole(ttl).map(Expiry::After).ok_or(WRONG_TTL),
-            Expiry::Never | Expiry::Keep | Expiry::Lease(_) => Ok(self),
+            Expiry::Never | Expiry::Keep | Expiry::Lease(_) | Expiry::At(_) => Ok(self),
         }
+    }
+
+    /// Returns `true` if this gives a key an end.
+    pub(crate) fn is_end(self) -> bool {
+        !matches!(self, Expiry::Never | Expiry::Keep)
     }
 }
 
@@ -77,6 +90,8 @@ pub(super) enum Encoded {
     /// In milliseconds.
     After(u64),
     Lease(LeaseId),
+    /// Level 5.
+    At(Timestamp),
 }
 
 impl From<Expiry> for Encoded {
@@ -86,6 +101,7 @@ impl From<Expiry> for Encoded {
             Expiry::Keep => Encoded::Keep,
             Expiry::After(ttl) => Encoded::After(millis(ttl)),
             Expiry::Lease(lease) => Encoded::Lease(lease),
+            Expiry::At(date) => Encoded::At(date),
         }
     }
 }
@@ -97,6 +113,7 @@ impl From<Encoded> for Expiry {
             Encoded::Keep => Expiry::Keep,
             Encoded::After(millis) => Expiry::After(Duration::from_millis(millis)),
             Encoded::Lease(lease) => Expiry::Lease(lease),
+            Encoded::At(date) => Expiry::At(date),
         }
     }
 }

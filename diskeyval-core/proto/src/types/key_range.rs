@@ -1,9 +1,13 @@
 //! Ranges of keys, for scans and watches.
 
+use core::ops::Range;
+
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use super::IntoBytes;
+use super::batch::is_appended;
+use crate::mutants::mutate;
 
 /// A range of keys, in the order of their bytes.
 ///
@@ -19,12 +23,22 @@ pub struct KeyRange {
     start: Bytes,
     /// The first key after the range, or `None` if the range has no upper bound.
     end: Option<Bytes>,
+    /// For a feed, the length of its prefix. Only its entries belong to the range then.
+    #[serde(skip)]
+    feed: Option<u32>,
+}
+
+/// `"a".."c"` is [`KeyRange::between`].
+impl<T: IntoBytes> From<Range<T>> for KeyRange {
+    fn from(range: Range<T>) -> KeyRange {
+        KeyRange::between(range.start, range.end)
+    }
 }
 
 impl KeyRange {
     /// All keys.
     pub fn all() -> KeyRange {
-        KeyRange { start: Bytes::new(), end: None }
+        KeyRange::new(Bytes::new(), None)
     }
 
     /// One key.
@@ -34,7 +48,7 @@ impl KeyRange {
         let mut end = BytesMut::with_capacity(start.len() + 1);
         end.put_slice(&start);
         end.put_u8(0);
-        KeyRange { start, end: Some(end.freeze()) }
+        KeyRange::new(start, Some(end.freeze()))
     }
 
     /// All keys that begin with `prefix`. An empty prefix selects all keys.
@@ -49,7 +63,7 @@ impl KeyRange {
             }
             end.freeze()
         });
-        KeyRange { start, end }
+        KeyRange::new(start, end)
     }
 
     /// All keys from `start` on that are less than `end`.
@@ -57,13 +71,15 @@ impl KeyRange {
     /// If `end` is less than `start`, the range is reversed: it has no keys, and scans and watches
     /// refuse it.
     pub fn between(start: impl IntoBytes, end: impl IntoBytes) -> KeyRange {
-        KeyRange { start: start.into_bytes(), end: Some(end.into_bytes()) }
+        KeyRange::new(start.into_bytes(), Some(end.into_bytes()))
     }
 
     /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
     ///
-    /// Read a feed with this range. The whole prefix can have other keys that sort after all
-    /// entries, and a cursor that has reached one of those misses every later entry.
+    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. Scans, watches and
+    /// deletions of this range leave out all other keys, also after [`after`](KeyRange::after) and
+    /// [`before`](KeyRange::before). Counts include those that go on with `00`, and so does a range
+    /// that was serialized.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -73,8 +89,10 @@ impl KeyRange {
     /// assert!(feed.contains(b"audit/000000000000002a0000") && !feed.contains(b"audit/cursor"));
     /// ```
     pub fn feed(prefix: impl IntoBytes) -> KeyRange {
-        // The first digit of a revision changes only after 2^60 writes.
-        KeyRange::prefix([&prefix.into_bytes()[..], b"0"].concat())
+        let prefix = prefix.into_bytes();
+        // The first two digits of a revision change only after 2^56 writes.
+        let bounds = KeyRange::prefix([&prefix[..], b"00"].concat());
+        bounds.of_feed(u32::try_from(prefix.len()).ok())
     }
 
     /// Returns the part of this range whose keys are greater than `key`. With the last key that was
@@ -96,7 +114,7 @@ impl KeyRange {
             Some(end) => next.min(end.clone()),
             None => next,
         };
-        KeyRange { start: self.start.max(next), end: self.end }
+        KeyRange { start: self.start.max(next), ..self }
     }
 
     /// Returns the part of this range whose keys are less than `key`: the cursor of a
@@ -108,17 +126,41 @@ impl KeyRange {
             Some(end) => end.min(key),
             None => key,
         };
-        KeyRange { start: self.start, end: Some(end) }
+        KeyRange { end: Some(end), ..self }
+    }
+
+    /// Returns the part of this range from one of its keys on.
+    pub(crate) fn starting_at(self, key: Bytes) -> KeyRange {
+        KeyRange { start: key, ..self }
     }
 
     /// Creates a range from its lower bound, and its upper bound if it has one.
     pub(crate) fn new(start: Bytes, end: Option<Bytes>) -> KeyRange {
-        KeyRange { start, end }
+        KeyRange { start, end, feed: None }
+    }
+
+    /// Returns the same bounds, for the entries of a feed whose prefix has this length, or for all
+    /// keys.
+    pub(crate) fn of_feed(self, feed: Option<u32>) -> KeyRange {
+        KeyRange { feed, ..self }
+    }
+
+    /// Returns the length of the prefix, if this is a part of a feed.
+    pub(crate) fn feed_prefix_len(&self) -> Option<u32> {
+        self.feed
+    }
+
+    /// Returns `true` if a key within the bounds belongs to the range.
+    #[inline]
+    pub(crate) fn selects(&self, key: &[u8]) -> bool {
+        let is_selected = self.feed.is_none_or(|prefix_len| is_appended(key, prefix_len as usize));
+        mutate!(is_selected, FeedHasOtherKeys => true);
+        is_selected
     }
 
     /// All keys from `start` on.
     pub(crate) fn from_key(start: Bytes) -> KeyRange {
-        KeyRange { start, end: None }
+        KeyRange::new(start, None)
     }
 
     /// Returns `true` if another range has all keys of this one.
@@ -143,7 +185,7 @@ impl KeyRange {
 
     /// Returns `true` if the key is in the range.
     pub fn contains(&self, key: &[u8]) -> bool {
-        self.start <= key && self.end.as_ref().is_none_or(|end| key < &end[..])
+        self.start <= key && self.end.as_ref().is_none_or(|end| key < &end[..]) && self.selects(key)
     }
 
     /// Returns `true` if the range ends before it starts, which is a mistake.
@@ -181,6 +223,15 @@ mod tests {
             for key in keys {
                 assert_eq!(range.contains(key), key.starts_with(prefix), "{prefix:?} {key:?}");
             }
+        }
+    }
+
+    #[test]
+    fn a_feed_has_only_its_entries_also_after_a_cursor() {
+        let feed = KeyRange::feed("f/").after("f/00000000000000010000").before("f/1");
+        assert!(feed.contains(b"f/00000000000000020000"));
+        for other in ["f/00000000000000020000/note", "f/00ab", "f/0000000000000002000A"] {
+            assert!(!feed.contains(other.as_bytes()), "{other}");
         }
     }
 

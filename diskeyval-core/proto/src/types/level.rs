@@ -2,6 +2,9 @@
 
 use super::Incarnation;
 
+/// The remedy in a refusal that names a node with an older program.
+pub(crate) const FINISH_UPGRADE: &str = "upgrade all nodes, and try again";
+
 /// The newest kind of entry that a log or a state has seen. Programs know all levels up to their
 /// own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -16,11 +19,15 @@ pub(crate) enum Level {
     /// Also checks of the number of keys in a range, and appends. Only a program that asks for one
     /// of them raises a cluster to it.
     Four,
+    /// Also dates, reads and range deletions in batches, additions with an expiry, and appends
+    /// beside other keys. A new cluster begins with it; any other is raised by a call that needs
+    /// it.
+    Five,
 }
 
 impl Level {
     /// The level of this program.
-    pub(crate) const HIGHEST: Level = Level::Four;
+    pub(crate) const HIGHEST: Level = Level::Five;
 
     /// The highest level that every supported protocol version has.
     pub(crate) const SHARED: Level = Level::Four;
@@ -31,12 +38,13 @@ impl Level {
     }
 
     /// Returns the number that people see.
-    pub(crate) fn number(self) -> u16 {
+    pub(crate) const fn number(self) -> u16 {
         match self {
             Level::One => 1,
             Level::Two => 2,
             Level::Three => 3,
             Level::Four => 4,
+            Level::Five => 5,
         }
     }
 
@@ -44,6 +52,7 @@ impl Level {
     pub(crate) fn protocol(self) -> u16 {
         match self {
             Level::One | Level::Two | Level::Three | Level::Four => 7,
+            Level::Five => 8,
         }
     }
 
@@ -52,6 +61,7 @@ impl Level {
     pub(crate) fn client_version(self) -> u16 {
         match self {
             Level::One | Level::Two | Level::Three | Level::Four => 8,
+            Level::Five => 9,
         }
     }
 

@@ -16,6 +16,9 @@ pub struct RangeQuery {
     pub reversed: bool,
     /// The most keys to return.
     pub limit: u32,
+    /// Whether the values are left empty. No recording has the requests of clients.
+    #[serde(skip)]
+    pub keys_only: bool,
 }
 
 impl RangeQuery {

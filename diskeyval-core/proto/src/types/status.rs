@@ -67,8 +67,8 @@ pub struct Status {
     /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was
     /// fitted to the memory.
     pub log_limit: usize,
-    /// Level of the log: 1, 2 once it has a batch, or 3 once it has a patch or a `WATCH` of a Redis
-    /// client. Versions that do not know the level cannot take part.
+    /// Level of the log: which kinds of entries it has. A new cluster has 5. Below that, the
+    /// cluster can go back to 0.2.0, and has no time.
     pub level: u16,
     /// 128-bit hash of the whole replicated state at `last_applied`. Equal on all members at the
     /// same index.

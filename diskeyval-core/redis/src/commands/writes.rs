@@ -140,6 +140,9 @@ fn apply(keys: &mut Transaction<'_>, op: Op) -> OpResult {
         | Action::Lease(_)
         | Action::Patch(..)
         | Action::CheckCount { .. }
+        | Action::Get
+        | Action::DeleteRange { .. }
+        | Action::Now { .. }
         | Action::Append(..) => OpResult::Skipped,
     }
 }

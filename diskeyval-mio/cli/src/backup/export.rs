@@ -5,6 +5,7 @@
 
 use std::io::{self, Read, Seek};
 use std::path::Path;
+use std::time::Duration;
 
 use diskeyval_host::command::{Piece, write_export_line};
 use diskeyval_host::{io_error_text, verify_backup};
@@ -24,8 +25,9 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Exports the keys with a prefix, and says how many of them an export cannot have.
 pub(super) fn run(path: &Path, prefix: &[u8], to: &str) -> Result<(), Failure> {
     let input = Input::open(path).map_err(failed_check)?;
-    let pairs = BackupPairs::new(KeyRange::prefix(prefix), since_1970());
-    let mut export = Export { input, path, pairs, written: 0, expired: 0, leased: 0 };
+    let date = since_1970();
+    let pairs = BackupPairs::new(KeyRange::prefix(prefix), date);
+    let mut export = Export { input, path, pairs, date, written: 0, expired: 0, leased: 0 };
     let mut held = export.check().map_err(failed_check)?;
     let next_piece = || {
         let chunk = match &mut held {
@@ -51,6 +53,8 @@ struct Export<'p> {
     input: Input,
     path: &'p Path,
     pairs: BackupPairs,
+    /// The time since 1970 from which all times to live count.
+    date: Duration,
     written: usize,
     expired: usize,
     leased: usize,
@@ -88,8 +92,10 @@ impl Export<'_> {
         for BackupPair { key, value, ttl, has_lease } in self.pairs.push(&chunk).map_err(damaged)? {
             // A lease cannot be carried to another cluster.
             self.leased += usize::from(has_lease);
-            self.written +=
-                usize::from(!has_lease && write_export_line(&mut lines, &key, &value, ttl));
+            self.written += usize::from(
+                !has_lease
+                    && write_export_line(&mut lines, &key, &value, ttl.map(|ttl| (ttl, self.date))),
+            );
         }
         Ok(Some(lines.into()))
     }

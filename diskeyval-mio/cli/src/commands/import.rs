@@ -61,6 +61,8 @@ enum Item {
     Pair(Pair),
     /// A lock or a leased key, which means nothing without its holder, and which of the two it is.
     Spared(Vec<u8>, &'static str),
+    /// A key whose date has passed.
+    Ended,
     /// A key that cannot be imported, and why.
     Unsupported(Vec<u8>, String),
     /// A key whose value no node would take.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use diskeyval_host::command::{Call, text};
+use diskeyval_proto::internal::HIGHEST_LEVEL;
 use diskeyval_proto::internal::SmallSort;
 use serde_json::Value;
 
@@ -185,7 +186,13 @@ fn status(status: &Value) -> String {
         memory(status).unwrap_or_default(),
         round_trips(status).unwrap_or_default()
     );
+    let is_upgraded = status["level"].as_u64().is_some_and(|level| level < HIGHEST_LEVEL.into())
+        && status["leader"].is_string()
+        && status["keysIncomplete"] != true;
+    let upgrade = "The cluster can still go back to 0.2.0, so keys do not age through an outage. Once \
+                   all nodes run 0.3.0, run `finish-upgrade`.";
     let notes: String = std::iter::once(facts)
+        .chain(is_upgraded.then(|| upgrade.into()))
         .chain(secrets(status))
         .map(|line| text::one_line(&line) + "\n")
         .collect();

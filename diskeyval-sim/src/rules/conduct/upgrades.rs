@@ -4,7 +4,7 @@
 use core::time::Duration;
 
 use diskeyval_core::{NodeId, Request};
-use diskeyval_proto::inspect::operation::needs_level_four;
+use diskeyval_proto::inspect::operation::level_of;
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -22,8 +22,8 @@ pub(crate) struct Upgrades {
     election_timeout: Duration,
     /// Whether there was a request that needs a new kind of log entry.
     was_asked: bool,
-    /// Whether there was a count or an append.
-    was_asked_for_level_four: bool,
+    /// The highest level of a batch that was asked for, and at least 3.
+    asked_level: u16,
     has_discovery: bool,
     nodes: Vec<Process>,
 }
@@ -40,7 +40,7 @@ impl Upgrades {
         Upgrades {
             election_timeout,
             was_asked: false,
-            was_asked_for_level_four: false,
+            asked_level: 3,
             has_discovery,
             nodes: Vec::new(),
         }
@@ -60,8 +60,14 @@ impl Upgrades {
     }
 
     pub(crate) fn note_request(&mut self, request: &Request) {
-        self.was_asked_for_level_four |=
-            matches!(request, Request::Batch(batch) if needs_level_four(batch));
+        if let Request::Batch(batch) = request {
+            self.asked_level = self.asked_level.max(level_of(batch));
+        }
+    }
+
+    /// The cluster is new, and so begins at the highest level.
+    pub(crate) fn begins_new(&mut self) {
+        (self.was_asked, self.asked_level) = (true, u16::MAX);
     }
 
     /// Checks that the program of the release before gets no log entry that it does not understand,
@@ -72,8 +78,8 @@ impl Upgrades {
             () if !self.was_asked && !self.has_discovery => {
                 (Rule::U2, "has a new kind of log entry, but there was no batch")
             }
-            () if turn.engine.level() >= 4 && !self.was_asked_for_level_four => {
-                (Rule::U2, "has a log of level 4, but there was no count or append")
+            () if turn.engine.level() > self.asked_level => {
+                (Rule::U2, "has a log of a level that no batch has needed")
             }
             () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
             () if self.nodes[turn.node].is_old => {

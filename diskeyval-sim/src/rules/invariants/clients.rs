@@ -16,7 +16,6 @@ mod views;
 mod watches;
 mod writes;
 
-use core::time::Duration;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -45,7 +44,7 @@ pub(crate) struct Clients {
     /// The highest index that any answer has shown so far.
     seen: u64,
     /// The longest time that any clock can have counted, if that is known.
-    pub(crate) counted: Option<Duration>,
+    pub(crate) counted: Option<super::expiry::Counted>,
     /// By the numbers of the nodes.
     process_runs: Vec<ProcessRun>,
     outside: outside::Outside,

@@ -10,12 +10,15 @@ use super::clients::Clients;
 use super::findings::Findings;
 use crate::rules::conduct::MAX_PATIENCE;
 use crate::trace::notes::name;
-use crate::trace::observe::{ClientTurn, Rule, Turn};
+use crate::trace::observe::{ClientTurn, Rule, Time, Turn};
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Expiry {
     /// The longest time that nodes can have counted, one continuing where another has stopped.
     counted: Duration,
+    /// The same, if real time counts as one more clock, and when that was last read. `None` if most
+    /// dates may be wrong.
+    passed: Option<(Duration, Time)>,
     /// A turn of a calm node counts for no more than this, and any other turn for no more than the
     /// longest patience.
     election_timeout: Duration,
@@ -28,10 +31,20 @@ pub(super) struct Expiry {
     clients: SmallMap<u64, Leases>,
 }
 
+/// The longest time that can have passed since the beginning.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) struct Counted {
+    pub(super) by_clocks: Duration,
+    /// `None` if most dates may be wrong.
+    pub(super) with_outages: Option<Duration>,
+}
+
 #[derive(Clone, Debug, Default, Hash)]
 struct Node {
     /// Its clock at its last turn, and what was counted then.
     last: Option<(Instant, Duration)>,
+    /// What had passed then.
+    passed: Duration,
     leases: Leases,
 }
 
@@ -50,6 +63,7 @@ impl Expiry {
         let clients = SmallMap::new();
         Expiry {
             counted: Duration::ZERO,
+            passed: None,
             election_timeout,
             is_calm: false,
             has_even_clocks,
@@ -62,8 +76,12 @@ impl Expiry {
         self.nodes.push(Node::default());
     }
 
-    pub(super) fn counted(&self) -> Duration {
-        self.counted
+    pub(super) fn trust_dates(&mut self) {
+        self.passed = Some((Duration::ZERO, Time(0)));
+    }
+
+    pub(super) fn counted(&self) -> Counted {
+        Counted { by_clocks: self.counted, with_outages: self.passed.map(|(passed, _)| passed) }
     }
 
     pub(super) fn crashed(&mut self, node: usize) {
@@ -100,6 +118,10 @@ impl Expiry {
         });
         self.counted = self.counted.max(from + since);
         node.last = Some((turn.clock, self.counted));
+        if let Some((passed, at)) = &mut self.passed {
+            *passed = (*passed + turn.at.since(*at)).max(node.passed + since);
+            (*at, node.passed) = (turn.at, *passed);
+        }
         node.leases.changed(turn.leases);
         for (ticket, answer) in turn.answers {
             node.leases.answered(*ticket, answer);

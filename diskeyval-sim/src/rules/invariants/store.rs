@@ -21,7 +21,11 @@
 //!    count or an append.
 //! 8. A check can count the keys of a range. An append sets the key that its prefix, the revision
 //!    and its number among the appends of the batch make, unless a key lies at or after that one
-//!    and has the same first digit.
+//!    and has the same first digit. From level 5 on, only an entry of the feed counts, among the
+//!    first 64 such keys.
+//! 9. A date sets the calendar, and may let time pass for keys but not for leases. The time of the
+//!    cluster is the latest date that any calendar has shown. It and a `get` are read when a batch
+//!    has ended. A range deletion deletes each key of its range that belongs to no lock.
 
 mod batch;
 mod clients;
@@ -36,7 +40,7 @@ use bytes::Bytes;
 use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
 };
-use diskeyval_proto::inspect::operation::{level_three, needs_level_four};
+use diskeyval_proto::inspect::operation::level_of;
 use diskeyval_proto::inspect::{OfClient, What};
 
 pub(crate) use expiry::Expired;
@@ -61,6 +65,7 @@ pub(crate) struct StoreModel {
     deleted_at: BTreeMap<Bytes, u64>,
     /// The first entry with an operation of level 3.
     level_three_at: Option<u64>,
+    has_level_five: bool,
     sizes: Sizes,
     expiries: expiry::Expiries,
     /// What has expired with the last entry, and what is wrong with its time.
@@ -152,14 +157,14 @@ impl StoreModel {
                 self.expire();
                 None
             }
+            What::Date { time, aged, epoch, .. } => {
+                self.reach_level(5);
+                self.wrong_time = self.expiries.set_date(*time, *aged, *epoch);
+                None
+            }
             What::Batch { session, seq, floor, time, client, batch } => {
                 self.advance(*time);
-                if level_three(batch)
-                    .any(|more| more.patch.is_some() || more.absent_since.is_some())
-                    || needs_level_four(batch)
-                {
-                    self.level_three_at.get_or_insert(self.applied);
-                }
+                self.reach_level(level_of(batch));
                 self.write(*session, *seq, *floor, *client, || Sent::batch(batch))
             }
         };
@@ -168,6 +173,13 @@ impl StoreModel {
         let took = took.and_then(|decision| id_of(&decision.sent));
         self.decisions.extend(decision.map(|decision| (self.applied, decision)));
         took
+    }
+
+    fn reach_level(&mut self, level: u16) {
+        if level >= 3 {
+            self.level_three_at.get_or_insert(self.applied);
+        }
+        self.has_level_five |= level >= 5;
     }
 
     /// Returns what has expired with the last entry, by its own time.

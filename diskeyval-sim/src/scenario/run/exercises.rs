@@ -128,6 +128,7 @@ pub(super) fn work_under_load(
             | ExtraSetting::DefaultLimits {}
             | ExtraSetting::Callers {}
             | ExtraSetting::Ranges { .. }
+            | ExtraSetting::Parts { .. }
             | ExtraSetting::Patience { .. }
             | ExtraSetting::NoLease { .. }
             | ExtraSetting::Discovery { .. }

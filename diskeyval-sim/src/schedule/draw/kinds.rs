@@ -6,12 +6,12 @@ use core::ops::Range;
 use core::str::FromStr;
 
 use super::{
-    FIRST_UNDER_LOAD, FIRST_WITH_PROGRAMS, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES,
-    WITH_RETURNS, WITH_STOPS,
+    FIRST_UNDER_LOAD, FIRST_WITH_PROGRAMS, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_PARTS,
+    WITH_RANGES, WITH_RETURNS, WITH_STOPS,
 };
 
 /// The name and the seeds of each kind of run.
-pub const KINDS: [(&str, Range<u64>); 9] = [
+pub const KINDS: [(&str, Range<u64>); 10] = [
     ("standard", 0..FIRST_UNDER_LOAD),
     ("load", FIRST_UNDER_LOAD..FIRST_WITH_PROGRAMS),
     ("programs", FIRST_WITH_PROGRAMS..WITH_DISCOVERY.start),
@@ -21,6 +21,7 @@ pub const KINDS: [(&str, Range<u64>); 9] = [
     ("init", WITH_INIT),
     ("ranges", WITH_RANGES),
     ("returns", WITH_RETURNS),
+    ("parts", WITH_PARTS),
 ];
 
 /// A seed in its written form: `7` for a standard run, and `KIND:7` for any other.

@@ -110,11 +110,12 @@ pub(crate) fn draw_for_program(
     if wishes.faults.as_ref().is_some_and(|faults| faults.contains(&Fault::WrongDate)) {
         add_wrong_date(&mut plan);
     }
+    plan.setting.habits.is_new = !plan.has(Fault::OldProgram);
     complete(plan)
 }
 
 /// Gives one machine a wrong date, from some time in the first half of the faults until their end.
-fn add_wrong_date(plan: &mut Plan) {
+pub(super) fn add_wrong_date(plan: &mut Plan) {
     let choices = &mut Choices::from_seed(plan.setting.noise ^ 3);
     let (hostile, node) = (plan.setting.hostile, Target::Node(choices.place(plan.setting.nodes)));
     let at = hostile * *choices.pick(&[0, 0, 1, 2, 4]) / 8;

@@ -11,13 +11,17 @@ use crate::schedule::plan::{Ask, OUTSIDE, Plan, Request, Step, What};
 use crate::schedule::variants::Discovery;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
-    let has_observers = *wishes == Wishes::default() && choices.chance(1, 8);
-    let mut plan =
-        if has_observers { with_observers(choices) } else { with_fixed_peers(choices, wishes) };
+    let mut plan = with_programs(choices, wishes);
     // The first count or append of a cluster raises its level. That has to meet faults, too.
     let after = if choices.chance(1, 2) { 0 } else { choices.below(4_000) };
     plan.steps.insert(0, ExtraSetting::Ranges { after: Duration::from_millis(after) }.step());
     plan
+}
+
+/// Draws a plan whose programs run at nodes, remote clients or observers.
+pub(super) fn with_programs(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
+    let has_observers = *wishes == Wishes::default() && choices.chance(1, 8);
+    if has_observers { with_observers(choices) } else { with_fixed_peers(choices, wishes) }
 }
 
 fn with_fixed_peers(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {

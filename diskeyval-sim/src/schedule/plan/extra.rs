@@ -120,6 +120,9 @@ kinds! {
         Ranges = "ranges" { after: Duration },
         /// Data comes back from the past, in a `case` that takes the place of both phases.
         Returns = "returns" { case: Return },
+        /// The programs with the ready-made parts run in place of those with locks. Their calls of
+        /// level 5 begin `after` a time.
+        Parts = "parts" { after: Duration },
     }
 }
 
@@ -152,6 +155,14 @@ impl ExtraSetting {
     pub(crate) fn ranges_after(steps: &[Step]) -> Option<Duration> {
         ExtraSetting::all_of(steps).find_map(|setting| match setting {
             ExtraSetting::Ranges { after } => Some(after),
+            _ => None,
+        })
+    }
+
+    /// Returns when the programs with the ready-made parts begin, if a plan has them.
+    pub(crate) fn parts_after(steps: &[Step]) -> Option<Duration> {
+        ExtraSetting::all_of(steps).find_map(|setting| match setting {
+            ExtraSetting::Parts { after } => Some(after),
             _ => None,
         })
     }

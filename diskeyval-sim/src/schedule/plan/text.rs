@@ -73,13 +73,14 @@ impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let span = |(from, to): (Duration, Duration)| format!("{} {}", Span(from), Span(to));
         writeln!(f, "noise {}", self.noise)?;
-        let Habits { applies_later, no_events, all_upgrade, priorities } = self.habits;
+        let Habits { applies_later, no_events, all_upgrade, priorities, is_new } = self.habits;
         let flags = [
             (self.exact, "exact"),
             (self.programs, "programs"),
             (applies_later, "applies-later"),
             (no_events, "no-events"),
             (all_upgrade, "all-upgrade"),
+            (is_new, "new-cluster"),
         ];
         flags.iter().filter(|(is_set, _)| *is_set).try_for_each(|(_, it)| writeln!(f, "{it}"))?;
         priorities.iter().try_for_each(|first| writeln!(f, "priorities {first}"))?;
@@ -396,6 +397,7 @@ fn read_setting(setting: &mut Setting, words: &[&str]) -> Result<(), String> {
         ["applies-later"] => setting.habits.applies_later = true,
         ["no-events"] => setting.habits.no_events = true,
         ["all-upgrade"] => setting.habits.all_upgrade = true,
+        ["new-cluster"] => setting.habits.is_new = true,
         ["priorities", first @ ("0" | "1" | "2")] => {
             setting.habits.priorities = Some(number(first)?)
         }

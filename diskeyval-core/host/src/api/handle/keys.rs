@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{BatchResultExt, OpExt};
+use diskeyval_proto::internal::{BatchExt, BatchResultExt, OpExt};
 use diskeyval_proto::{
     Batch, BatchResult, Command, Doubt, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult,
-    Outcome, Read, Refusal, Request, Versioned,
+    Outcome, Read, Refusal, Request, Timestamp, Versioned,
 };
 
 use super::{Handle, Pending, answered};
@@ -62,11 +62,9 @@ impl Handle {
         )
     }
 
-    /// Adds a number to a counter. If that creates the counter, it expires after `ttl`.
+    /// Adds a number to a counter. If the counter has no expiry, it expires after `ttl`.
     pub fn add_expiring(&self, key: impl IntoBytes, by: i64, ttl: Duration) -> Pending<Added> {
-        let key = key.into_bytes();
-        let create = Op::set(key.clone(), "0").expires(ttl).only_if(Expect::Absent);
-        let batch = Batch::from([create, Op::add(key, by)]).independent();
+        let batch = Batch::adding_expiring(key.into_bytes(), by, ttl);
         fn of_last(mut result: BatchResult) -> Added {
             result.results.reverse();
             result.into()
@@ -187,6 +185,17 @@ impl Handle {
         }
     }
 
+    /// Returns the time of the cluster.
+    pub async fn cluster_time(&self) -> Result<Timestamp, Error> {
+        Ok(self.time_and_revision().await?.0)
+    }
+
+    /// Returns the time of the cluster, and the revision at which it was read.
+    pub(super) async fn time_and_revision(&self) -> Result<(Timestamp, u64), Error> {
+        let result = self.batch(Op::now()).await.map_err(without_effect)?;
+        Ok((result.time().ok_or_else(super::pending::mismatched_answer)?, result.revision))
+    }
+
     /// Returns whether a key exists.
     pub fn exists(&self, key: impl IntoBytes) -> Pending<bool> {
         self.ask(
@@ -205,6 +214,16 @@ pub(in crate::api) fn after_effect(error: Error) -> Error {
     match error {
         Error::Refused(why) => Error::Unknown(Doubt::NoResult { why: why.to_string() }),
         unknown => unknown,
+    }
+}
+
+/// Turns the doubt about a write into a refusal, for a call that has no effect either way.
+pub(super) fn without_effect(error: Error) -> Error {
+    match error {
+        Error::Unknown(Doubt::Stopped) => Refusal::Stopped.into(),
+        Error::Unknown(Doubt::Halted(fault)) => Refusal::Halted(fault).into(),
+        Error::Unknown(doubt) => Refusal::NoQuorum { why: doubt.to_string() }.into(),
+        refused => refused,
     }
 }
 

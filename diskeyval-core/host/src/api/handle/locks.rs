@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Mutant, is, mutate};
-use diskeyval_proto::{Doubt, Error, Instant, IntoBytes, Read, Refusal};
+use diskeyval_proto::{Error, Instant, IntoBytes, Read, Refusal};
 use futures_core::Stream;
 
 use super::key_watches::KeyWatch;
@@ -70,13 +70,8 @@ impl Handle {
             Duration::ZERO => self.try_lock(name, ttl).await,
             _ => self.within(timeout, self.lock(name, ttl)).await.transpose(),
         };
-        taken.map_err(|error| match error {
-            // The attempt ends its lease, so nothing of it stays.
-            Error::Unknown(Doubt::Stopped) => Refusal::Stopped.into(),
-            Error::Unknown(Doubt::Halted(fault)) => Refusal::Halted(fault).into(),
-            Error::Unknown(doubt) => Refusal::NoQuorum { why: doubt.to_string() }.into(),
-            refused => refused,
-        })
+        // The attempt ends its lease, so nothing of it stays.
+        taken.map_err(super::keys::without_effect)
     }
 
     /// Takes a lock if no process holds it or waits for it.

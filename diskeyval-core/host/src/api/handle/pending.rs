@@ -19,6 +19,7 @@ use std::task::{Context, Poll, Waker};
 use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
 
 use super::Yielding;
+use super::spans::CallSpan;
 use crate::disk::worker::wake_task;
 use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::inbox::Requester;
@@ -43,6 +44,7 @@ pub struct Pending<T> {
     /// Whether the request changes something, so that its outcome is unknown if no answer comes.
     pub(super) has_effect: bool,
     process: ForkGuard,
+    pub(super) span: CallSpan,
 }
 
 impl<T> Pending<T> {
@@ -59,6 +61,7 @@ impl<T> Pending<T> {
             read,
             yielding: Yielding::default(),
             has_effect: true,
+            span: CallSpan::default(),
             process: ForkGuard::default(),
         }
     }
@@ -97,7 +100,8 @@ impl<T> Pending<T> {
         assert!(self.receiver.0.is_some(), "the answer to this request was given out already");
     }
 
-    fn decode(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
+    fn decode(&mut self, answer: Result<Answer, Error>) -> Result<T, Error> {
+        self.span.close(&answer);
         (self.read)(answer?).unwrap_or_else(|| Err(mismatched_answer()))
     }
 }

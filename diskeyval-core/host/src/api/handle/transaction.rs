@@ -25,7 +25,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Access, BatchResultExt, Change, Mutant, contended, is, whole};
-use diskeyval_proto::{Error, Expiry, IntoBytes, OpResult, Refusal, Scan, Versioned};
+use diskeyval_proto::{Error, Expiry, IntoBytes, OpResult, Refusal, Scan, Timestamp, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -85,6 +85,55 @@ impl Transaction {
         Ok(self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key)))
     }
 
+    /// Returns the revision that a key had before this transaction, or `None` if there was no such
+    /// key. The transaction commits only if the key is still the same.
+    ///
+    /// # Errors
+    /// As [`get`](Transaction::get). A node may return that error, too.
+    pub fn revision(&mut self, key: impl IntoBytes) -> Result<Option<u64>, Error> {
+        let key = key.into_bytes();
+        let is_known = if self.footprint.sums.contains_key(&key) {
+            self.state.has(&key)
+        } else {
+            self.state.knows(&key)
+        };
+        // A commit that is on its way has no revision yet.
+        if !is_known || self.state.is_sent(&key) {
+            self.missing.keys.push(key);
+            return Err(Refusal::NotFetched.into());
+        }
+        self.settle_sum(&key)?;
+        self.read_stored(&key);
+        Ok(self.state.revision_of(&key))
+    }
+
+    /// Returns the time of the cluster. It was read after all keys that the function sees, and may
+    /// be a little older than the commit. Reading it takes a log entry.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFetched`], also at a node. Pass it on with `?`: the time is fetched, and the
+    /// function is called again.
+    pub fn now(&mut self) -> Result<Timestamp, Error> {
+        self.missing.time |= self.state.time.is_none();
+        Ok(self.state.time.ok_or(Refusal::NotFetched)?.0)
+    }
+
+    /// Changes when a key expires, and not its value. Returns whether the key exists. This reads
+    /// and sets the key.
+    ///
+    /// # Errors
+    /// As [`get`](Transaction::get).
+    pub fn expire(
+        &mut self,
+        key: impl IntoBytes,
+        expiry: impl Into<Expiry>,
+    ) -> Result<bool, Error> {
+        let key = key.into_bytes();
+        let Some(value) = self.get(key.clone())? else { return Ok(false) };
+        self.set_with(key, value, expiry);
+        Ok(true)
+    }
+
     /// Sets the value of a key. The key then never expires, unless the handle was made by
     /// `with_expiry`.
     pub fn set(&mut self, key: impl IntoBytes, value: impl IntoBytes) {
@@ -118,11 +167,12 @@ impl Transaction {
     /// additions.
     fn overwrite(&mut self, key: Bytes) -> &mut Access {
         self.footprint.sums.remove(&key);
+        self.footprint.counter_ttls.remove(&key);
         self.footprint.accesses.entry(key).or_default()
     }
 
     /// Returns an error for the function. Nothing is written even if the function ignores it.
-    fn fail(&mut self, refusal: Refusal) -> Error {
+    pub(crate) fn fail(&mut self, refusal: Refusal) -> Error {
         self.mistake = Some(refusal.clone());
         refusal.into()
     }
@@ -184,7 +234,7 @@ impl Encoding {
 
 /// How one call of the function has ended.
 enum Attempt<T> {
-    Fetch(State, Missing),
+    Fetch(State, Missing, Footprint),
     Commit(T, State, Footprint),
     /// It has changed nothing.
     Done(T),
@@ -304,7 +354,8 @@ impl Handle {
             let attempt = attempt(self, state, &mut body)?;
             match attempt {
                 Attempt::Done(value) => return Ok((value, 0)),
-                Attempt::Fetch(known, missing) => {
+                Attempt::Fetch(known, missing, footprint) => {
+                    reader.forget_unused(&footprint);
                     let began = self.now();
                     let extended = reader.extend(self, known, missing, end).await;
                     trips.note(self, began);
@@ -321,6 +372,7 @@ impl Handle {
                     continue;
                 }
                 Attempt::Commit(value, state, footprint) => {
+                    reader.keep_used(&footprint);
                     let updated = queues::updated(&footprint);
                     let has_turn = places.is_some();
                     let places = places
@@ -379,12 +431,9 @@ impl Handle {
         let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
         let result = with_lease(written)?;
         places.give_way(result.advised_pause());
-        let has_failed = |result: &OpResult| !result.is_applied() && *result != OpResult::Skipped;
-        let Some(place) = result.results.iter().position(has_failed) else {
-            return Ok(Ok(result.revision));
-        };
+        let Some((place, failed)) = result.failed() else { return Ok(Ok(result.revision)) };
         let blind_op = place.checked_sub(first_blind).and_then(|nth| blind.get(nth));
-        match (blind_op, result.results[place]) {
+        match (blind_op, failed) {
             (Some(op), failed) => Err(blind::refusal_of(op, failed).into()),
             (None, OpResult::Mismatch { actual }) => Ok(Err(Failure::Conflict(actual))),
             (None, _) => Ok(Err(Failure::Conflict(None))),
@@ -422,7 +471,7 @@ fn attempt<T, E: From<Error>>(
             Ok(Attempt::Commit(value, state, footprint))
         }
         _ if state.is_tentative() => Ok(Attempt::Repeat),
-        _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),
+        _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing, footprint)),
         (Ok(value), None) => Ok(Attempt::Done(value)),
         (Ok(_), Some(mistake)) => Err(Error::from(mistake).into()),
         (Err(error), _) => Err(error),

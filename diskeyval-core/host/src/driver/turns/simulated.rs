@@ -18,6 +18,10 @@ impl<R> Turns<R> {
         Turns { time, memory: None, ..self }
     }
 
+    pub(crate) fn set_date(&mut self, since_1970: std::time::Duration) {
+        self.simulated_date = Some(since_1970);
+    }
+
     pub(crate) fn engine(&self) -> &Driven {
         &self.engine
     }

@@ -8,7 +8,7 @@ use crate::types::RangeQuery;
 fn look_up(range: KeyRange) -> Request {
     Request::LookUp(
         Vec::new(),
-        alloc::vec![RangeQuery { range, reversed: false, limit: 5 }],
+        alloc::vec![RangeQuery { range, reversed: false, limit: 5, keys_only: false }],
         Read::Linearizable,
     )
 }

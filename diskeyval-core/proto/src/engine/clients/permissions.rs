@@ -31,10 +31,8 @@ impl Server<'_> {
         // A watch and a scan of several pages keep their range.
         check_bounds(range.start(), range.end(), self.limits)?;
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
-        let covers_range = |prefix: &str| {
-            range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())))
-        };
-        if !self.transport.clients.access_of(name).any(|access| covers_range(&access.prefix)) {
+
+        if !self.transport.clients.access_of(name).any(|access| is_within(range, &access.prefix)) {
             return denied(format!("the client {name} may not read these keys here"));
         }
         Ok(())
@@ -59,11 +57,11 @@ impl Server<'_> {
     ) -> Result<(), Refusal> {
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         let is_for_nodes = |op: Op| {
-            matches!(op.action, Action::Patch(..))
+            matches!(op.action, Action::Patch(..) | Action::Now { resets: true })
                 || matches!(op.condition, Some(Condition::AbsentSince(_)))
         };
         if operations.level > Level::Two && operations.iter().any(is_for_nodes) {
-            return denied("only nodes write operations of level 3".into());
+            return denied("only nodes write operations of level 3, or reset the time".into());
         }
         if self
             .transport
@@ -81,6 +79,16 @@ impl Server<'_> {
                 self.check_reads(conn, &counted)?;
                 continue;
             }
+            if let Some(deleted) = op.range() {
+                mutate!(deleted, RangeEndIsUnauthorized => KeyRange::one(op.key.clone()));
+                if !access.iter().any(|prefix| is_within(&deleted, prefix)) {
+                    return denied(format!(
+                        "the client {name} may not delete this range: it may only write keys that \
+                         begin with {access:?} here"
+                    ));
+                }
+                continue;
+            }
             // The digits of an append are not known yet, so they cannot be a part of an allowed
             // prefix.
             let key = if let Action::Append(..) = op.action {
@@ -88,7 +96,7 @@ impl Server<'_> {
             } else {
                 &op.key
             };
-            let is_allowed = matches!(op.action, Action::Lease(_))
+            let is_allowed = matches!(op.action, Action::Lease(_) | Action::Now { .. })
                 || access.iter().any(|prefix| key.starts_with(prefix.as_bytes()))
                 || checked_keys(&op).is_some_and(|keys| self.check_reads(conn, &keys).is_ok());
             if !is_allowed {
@@ -104,16 +112,21 @@ impl Server<'_> {
     }
 }
 
+fn is_within(range: &KeyRange, prefix: &str) -> bool {
+    range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())))
+}
+
 fn denied<T>(why: String) -> Result<T, Refusal> {
     Err(Refusal::AccessDenied { why })
 }
 
-/// Returns the keys that a check reads. A check without a condition is left out: it is a note of
-/// events for Redis clients.
+/// Returns the keys that a check or a `get` reads. A check without a condition is left out: it is a
+/// note of events for Redis clients.
 fn checked_keys(op: &Op) -> Option<KeyRange> {
     match op.action {
         Action::Check if op.condition.is_some() => Some(KeyRange::one(op.key.clone())),
         Action::CheckNone => Some(KeyRange::prefix(op.key.clone())),
+        Action::Get => Some(KeyRange::one(op.key.clone())),
         _ => None,
     }
 }

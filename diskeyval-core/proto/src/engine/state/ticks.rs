@@ -10,7 +10,8 @@
 //!    standing still. So time passes while this node stays leader, but little passes because a
 //!    machine slept, or because its clock jumped.
 //! 3. The count is never far ahead of the time in the state ([`Expiries::max_time_jump`]). An
-//!    outage, or a full disk, lets nothing expire all at once when it is over.
+//!    outage, or a full disk, lets no lease end when it is over. Keys make up for it by the
+//!    calendar (`dates.rs`), which needs the whole count while nothing expires.
 //! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long
 //!    as the one before, up to [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which
 //!    expire more keys than the writes can set.
@@ -45,6 +46,9 @@ const OPERATIONS_PER_TICK: usize = MAX_EXPIRED_PER_TICK / 4 * 3;
 pub(in crate::engine) struct ExpiryClock {
     /// The present time: the time in the state, plus the time that this node has counted since.
     reading: Duration,
+    /// The time by which entries of a term age keys, as far as they are not applied yet. They may
+    /// never be, so it is no part of `reading`.
+    ageing: (Term, u64),
     /// The time of the last turn.
     last_turn: Option<Instant>,
     /// The last round of ticks that this node has appended.
@@ -57,6 +61,14 @@ pub(in crate::engine) struct ExpiryClock {
     has_new_link: bool,
     /// A leadership transfer was in progress in the last pass.
     is_transferring_leadership: bool,
+}
+
+/// Time that has passed by the clock of this node, and was not counted.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+pub(in crate::engine) struct Dropped {
+    pub(super) all: Duration,
+    /// The part that was dropped by rule 2.
+    pub(super) in_one_turn: Duration,
 }
 
 /// Ticks that were appended together because something was due.
@@ -73,14 +85,14 @@ struct Round {
 }
 
 impl ExpiryClock {
-    /// Counts the time since the last turn, up to `max_step`.
+    /// Counts the time since the last turn, up to `max_step`. Returns what it has dropped.
     #[inline(always)]
     pub(in crate::engine) fn advance(
         &mut self,
         now: Instant,
         max_step: Duration,
         expiries: &Expiries,
-    ) {
+    ) -> Option<Dropped> {
         let elapsed = self.last_turn.replace(now).map_or_default(|last_turn| now.since(last_turn));
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
@@ -88,12 +100,30 @@ impl ExpiryClock {
         self.reading += counted;
         let max_reading =
             Duration::from_millis(expiries.time().saturating_add(expiries.max_time_jump()));
-        if self.reading > max_reading {
-            if is(Mutant::OutageAges) {
-                return;
-            }
-            self.reading = max_reading;
+        let is_capped = self.reading > max_reading
+            && (expiries.dates().calendar.is_none() || expiries.earliest_time().is_some())
+            && !is(Mutant::OutageAges);
+        if !is_capped && counted == elapsed {
+            return None;
         }
+        let beyond = if is_capped { self.reading - max_reading } else { Duration::ZERO };
+        self.reading -= beyond;
+        Some(Dropped { all: elapsed - counted + beyond, in_one_turn: elapsed - counted })
+    }
+
+    /// Records that this leader has appended an entry which ages keys.
+    pub(super) fn expect_ageing(&mut self, term: Term, aged: u64) {
+        self.ageing = (term, self.unapplied_ageing(term) + aged);
+    }
+
+    /// Counts the time by which an applied entry has aged keys.
+    pub(in crate::engine) fn on_aged(&mut self, raft: &Raft, aged: u64) {
+        self.reading += Duration::from_millis(aged);
+        self.ageing.1 = self.unapplied_ageing(raft.term()).saturating_sub(aged);
+    }
+
+    fn unapplied_ageing(&self, term: Term) -> u64 {
+        if self.ageing.0 == term { self.ageing.1 } else { 0 }
     }
 
     /// Follows the time in the state after an entry or a snapshot was applied. Ignores this
@@ -118,7 +148,7 @@ impl ExpiryClock {
     /// Returns the time for an entry that this leader appends. `None`: entries of its predecessors,
     /// which may have later times, are not all applied yet.
     pub(in crate::engine) fn stamp(&self, raft: &Raft, kv: &Machine) -> Option<u64> {
-        raft.is_of_own_term(kv.applied()).then(|| self.time())
+        raft.is_of_own_term(kv.applied()).then(|| self.time() + self.unapplied_ageing(raft.term()))
     }
 
     /// Returns when this leader has to append an entry with the time: when something expires, and

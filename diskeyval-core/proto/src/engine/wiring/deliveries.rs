@@ -109,6 +109,7 @@ impl Engine {
             &mut self.transport,
         );
         self.state.clock.on_link_up();
+        self.ask_for_date(peer);
         self.autopilot.introduce_self(parts!(self), peer);
         self.autopilot.send_handover_notice(parts!(self), peer);
     }

@@ -126,7 +126,8 @@ impl Engine {
         if !matches!(self.phase, Phase::Serving) || self.is_loading() {
             return None;
         }
-        let has_applied_all = self.state.kv.applied() >= self.raft.commit();
+        let has_applied_all = self.state.kv.applied() >= self.raft.commit()
+            && !self.state.dates.holds_reads(self.now, &self.raft);
         Some(Reader {
             keys: self.state.kv.shared_keys(),
             revision: self.state.kv.applied().0,

@@ -12,17 +12,19 @@ use bytes::Bytes;
 use crate::engine::Engine;
 use crate::engine::parts::parts;
 use crate::engine::peers::surveys::Neighbour;
+use crate::engine::state::State;
 use crate::engine::state::quota::OverQuota;
 use crate::engine::state::room::{check_reserve, check_room};
 use crate::io::{Effect, Event};
 use crate::kv::is_lock_key;
 use crate::mutants::{Mutant, is, is_armed, mutate};
 use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
-use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
-use crate::transport::{Service, WriteRejection};
+use crate::requests::{AdminAction, AdminError, PendingRequests, Route, check_size, check_voters};
+use crate::transport::{Service, Transport, WriteRejection};
 use crate::types::{
-    Action, CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId,
-    Operations, Owner, Payload, Refusal, StorageKind, Term, Write,
+    Action, CloseReason, Command, Configuration, Content, Entry, Expiry, FINISH_UPGRADE, Index,
+    Level, MAX_LEARNERS, MemberChange, NodeId, Operations, Owner, Payload, Refusal, StorageKind,
+    Term, Write,
 };
 
 /// The longest reason that a leader can give, in characters.
@@ -49,15 +51,16 @@ enum NotYet {
     Leader(NodeId),
     /// The write enters the queue of a lock, and the pause after a restore has this long to go.
     LockPause(Duration),
+    /// The write needs the date, and most voters have none.
+    NoDate,
 }
 
 impl fmt::Display for NotYet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const UPGRADE: &str = "finish the upgrade of all nodes, and try again";
         match self {
-            NotYet::Members(why) => write!(f, "{why}; {UPGRADE}"),
+            NotYet::Members(why) => write!(f, "{why}; {FINISH_UPGRADE}"),
             NotYet::Leader(leader) => {
-                write!(f, "{leader}, the leader, runs an older version; {UPGRADE}")
+                write!(f, "{leader}, the leader, runs an older version; {FINISH_UPGRADE}")
             }
             NotYet::LockPause(left) => write!(
                 f,
@@ -65,14 +68,46 @@ impl fmt::Display for NotYet {
                  former cluster may have promised it",
                 left.as_secs() + 1
             ),
+            NotYet::NoDate => f.write_str(
+                "most voters do not know the date: their drivers have to pass `Input::Date`",
+            ),
         }
     }
 }
 
-/// Returns `true` if a batch puts a key into the queue of a lock.
+/// Returns `true` if a batch puts a key into the queue of a lock, or appends one with a lease, as
+/// the queue of a semaphore has them.
 #[cold]
 fn enters_a_queue(operations: &Operations) -> bool {
-    operations.iter().any(|op| matches!(op.action, Action::Set(..)) && is_lock_key(&op.key))
+    operations.iter().any(|op| match op.action {
+        Action::Set(..) => is_lock_key(&op.key),
+        Action::Append(_, Expiry::Lease(_)) => true,
+        _ => false,
+    })
+}
+
+/// Passes a read index on, or a refusal. Returns `true` if this node has asked for it.
+#[inline]
+fn answer_read(
+    requester: Requester,
+    index: Option<Index>,
+    requests: &mut PendingRequests,
+    transport: &mut Transport,
+) -> bool {
+    match requester {
+        Requester::Own(question) => {
+            requests.question_answered(question, index);
+            true
+        }
+        Requester::Peer(peer, question) => {
+            let answer = match index {
+                Some(index) => Service::ReadAt { question, index },
+                None => Service::ReadRefused { question },
+            };
+            transport.send_service(&peer, answer, &[]);
+            false
+        }
+    }
 }
 
 /// The longest time that a peer may request for a membership change.
@@ -207,6 +242,16 @@ impl Engine {
                     self.on_survey_message(Neighbour::Peer(from.clone(), boot), message);
                 }
             }
+            Service::DateRequest { question, wrong } => {
+                if self.raft.leader() == Some(from) {
+                    self.state.dates.on_request(wrong);
+                }
+                let date = self.state.dates.own(self.now);
+                self.transport.send_service(from, Service::Date { question, date }, &[]);
+            }
+            Service::Date { question, date } => {
+                self.state.dates.on_answer(from, question, date, self.now)
+            }
             Service::Unused => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => {
@@ -313,9 +358,9 @@ impl Engine {
             return Err(WriteRejection::Invalid.into());
         }
         let mut placeholder = None;
-        if let Content::Batch(operations) = &mut write.content {
+        if let Content::Batch(operations) = &write.content {
             placeholder = operations.placeholder();
-            operations.time = self
+            let time = self
                 .state
                 .clock
                 .stamp(&self.raft, &self.state.kv)
@@ -323,7 +368,7 @@ impl Engine {
             if let Some(ends_at) = self.state.kv.expiries().lock_pause_ends_at()
                 && enters_a_queue(operations)
             {
-                let left = Duration::from_millis(ends_at.saturating_sub(operations.time));
+                let left = Duration::from_millis(ends_at.saturating_sub(time));
                 return Err(NotAppended::NotYet(NotYet::LockPause(left)));
             }
         }
@@ -347,6 +392,13 @@ impl Engine {
             return Err(NotAppended::NotYet(NotYet::Leader(self.own.id.clone())));
         }
         self.raft.check_level(level).map_err(|why| NotAppended::NotYet(NotYet::Members(why)))?;
+        if let Content::Batch(operations) = &mut write.content {
+            operations.time = self.stamp(operations)?;
+        } else if matches!(write.content, Content::Command(Command::CompareAndSet { .. }))
+            && !self.calendar_allows_batch()
+        {
+            return Err(WriteRejection::NotLeader.into());
+        }
         self.state.clock.on_write(&write.content);
         if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
             self.raft.fill_in(placeholder, write.session, operations);
@@ -355,6 +407,26 @@ impl Engine {
             .propose(Payload::Write(write))
             .map(drop)
             .map_err(|_| WriteRejection::NotLeader.into())
+    }
+
+    /// Returns the time for a batch that has passed all other checks. The first one of level 5
+    /// begins the calendar.
+    #[inline]
+    fn stamp(&mut self, operations: &Operations) -> Result<u64, NotAppended> {
+        let is_new = operations.level >= Level::Five;
+        if is_new && !self.state.dates.has_calendar(&self.state.kv) {
+            let (dates, mut node) = self.dates();
+            dates.keep(&mut node, true);
+            dates.take_up(&mut node);
+        }
+        if !self.calendar_allows_batch() {
+            return Err(WriteRejection::NotLeader.into());
+        }
+        let State { dates, clock, kv, .. } = &self.state;
+        if is_new && !dates.has_calendar(kv) && operations.iter().any(|op| op.needs_date()) {
+            return Err(NotAppended::NotYet(NotYet::NoDate));
+        }
+        Ok(clock.stamp(&self.raft, kv).ok_or(WriteRejection::NotLeader)?)
     }
 
     /// Tells consensus whether [`Engine::append_write`] would take the largest write before any
@@ -651,8 +723,12 @@ impl Engine {
             let entries = self.raft.entries_of(&message);
             self.transport.send_raft(&to, message, entries);
         }
+        let mut answered = false;
+        while let Some((requester, index)) = self.state.dates.release(self.now, &self.raft) {
+            answered |= answer_read(requester, index, &mut self.requests, &mut self.transport);
+        }
         if !self.raft.has_answers() {
-            return false;
+            return answered;
         }
         let failed_transfers: Vec<(Requester, TransferError)> =
             self.raft.take_failed_transfers().collect();
@@ -687,19 +763,13 @@ impl Engine {
                 }
             }
         }
-        let mut answered = false;
+        let holds_reads = self.state.dates.holds_reads(self.now, &self.raft);
         for (requester, index) in self.raft.take_reads() {
-            match requester {
-                Requester::Own(question) => {
-                    answered = true;
-                    self.requests.question_answered(question, index);
-                }
-                Requester::Peer(peer, question) => {
-                    let answer = match index {
-                        Some(index) => Service::ReadAt { question, index },
-                        None => Service::ReadRefused { question },
-                    };
-                    self.transport.send_service(&peer, answer, &[]);
+            match index {
+                Some(index) if holds_reads => self.state.dates.hold(requester, index),
+                _ => {
+                    answered |=
+                        answer_read(requester, index, &mut self.requests, &mut self.transport)
                 }
             }
         }

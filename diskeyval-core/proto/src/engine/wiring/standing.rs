@@ -157,7 +157,9 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
         .slow_leaders
         .describe_for_status(facts)
         .or_else(|| engine.distances.describe_far_leader(facts));
-    [engine.distances.describe_short_timeout(facts), leader, engine.state.quota.trouble(), reported]
+    let state = &engine.state;
+    let date = state.dates.trouble(&engine.own.id, &state.kv, state.clock.time());
+    [engine.distances.describe_short_timeout(facts), leader, state.quota.trouble(), date, reported]
         .into_iter()
         .flatten()
         .collect()

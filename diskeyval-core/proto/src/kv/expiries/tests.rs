@@ -161,7 +161,8 @@ fn step() -> impl Strategy<Value = Step> {
 /// Returns what a snapshot brings back.
 fn reloaded(expiries: &Expiries) -> Expiries {
     let leases = expiries.leases().into_iter().map(|(id, lease)| (id, Lease { keys: 0, ..lease }));
-    let mut loading = ExpiriesLoader::new(expiries.time, leases.collect(), Vec::new());
+    let mut loading =
+        ExpiriesLoader::new((expiries.time, Dates::default()), leases.collect(), Vec::new());
     assert!(expiries.keys.iter().all(|pair| loading.push(&pair.key().to_bytes(), pair.value())));
     loading.finish()
 }

@@ -19,9 +19,7 @@ use alloc::collections::BTreeMap;
 
 use super::{Journal, StepKind};
 use crate::kv::Decision;
-use crate::types::{
-    Action, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult,
-};
+use crate::types::{Action, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult};
 
 impl Journal {
     /// Adds the steps of the batch in the last entry. `updates` has one update for each key that it
@@ -36,11 +34,14 @@ impl Journal {
             return;
         };
         let notes = operations.iter().take_while(is_note).count();
-        let mut has_revoked = false;
+        let mut has_unnamed_keys = false;
         for (position, (op, result)) in
             operations.iter_at(self.last_index.0).zip(results).enumerate()
         {
-            has_revoked |= matches!(op.action, Action::Lease(LeaseAction::Revoke(_)));
+            has_unnamed_keys |= matches!(
+                op.action,
+                Action::Lease(LeaseAction::Revoke(_)) | Action::DeleteRange { .. }
+            );
             let kind = match effect(&op.action, result) {
                 _ if position < notes => StepKind::Note,
                 Some(kind) => kind,
@@ -57,14 +58,14 @@ impl Journal {
                 kind,
             );
         }
-        if has_revoked {
-            self.record_revoked_keys(operations, results, updates);
+        if has_unnamed_keys {
+            self.record_unnamed_keys(operations, results, updates);
         }
     }
 
-    /// Adds a step for each key that went with a revoked lease. Only the updates name these keys,
-    /// among those that a `Delete` has removed.
-    fn record_revoked_keys(
+    /// Adds a step for each key that went with a revoked lease or a range. Only the updates name
+    /// these keys, among those that a `Delete` has removed.
+    fn record_unnamed_keys(
         &mut self,
         operations: &Operations,
         results: &[OpResult],
@@ -117,15 +118,14 @@ fn is_note(op: &Op) -> bool {
 
 /// Returns what an operation has done to its key, or `None` if it has had no effect on it.
 fn effect(action: &Action, result: &OpResult) -> Option<StepKind> {
-    let expires = |expiry: &Expiry| matches!(expiry, Expiry::After(_) | Expiry::Lease(_));
     match (action, result) {
         (
             Action::Set(_, expiry) | Action::Patch(_, expiry) | Action::Append(_, expiry),
             OpResult::Set,
-        ) => Some(StepKind::Set { expires: expires(expiry) }),
+        ) => Some(StepKind::Set { expires: expiry.is_end() }),
         (Action::Add { .. }, OpResult::Value(_)) => Some(StepKind::Incremented),
         (Action::Expire(expiry), OpResult::Expires { found: true }) => {
-            Some(StepKind::Expiry { expires: expires(expiry) })
+            Some(StepKind::Expiry { expires: expiry.is_end() })
         }
         (Action::Delete, OpResult::Deleted { found: true }) => Some(StepKind::Deleted),
         _ => None,

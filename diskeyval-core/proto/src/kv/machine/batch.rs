@@ -12,14 +12,10 @@ use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction,
-    LeaseId, Op, OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned,
-    WriteResult, appended_from, compact, counter, millis,
+    Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, KeyRange,
+    LeaseAction, LeaseId, Level, Op, OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId,
+    Update, Versioned, WriteResult, compact, counter, millis,
 };
-
-/// The size of the longest value that is returned with a result. Thousands of answers can wait at
-/// once.
-const MAX_READ_BACK_BYTES: usize = 64 << 10;
 
 /// The size of the longest value that is stored again for each change of its expiry within one
 /// batch.
@@ -33,7 +29,7 @@ fn copy_unless_long(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
 
 /// What a batch has changed so far, in order.
 #[derive(Default)]
-struct Changes {
+pub(super) struct Changes {
     updates: Vec<Update>,
     /// For each update, the expiry that its key had before.
     previous_expiries: Vec<Option<KeyExpiry>>,
@@ -49,11 +45,13 @@ struct Changes {
     client: Option<u128>,
     /// The leases that were revoked.
     revoked_leases: Vec<LeaseId>,
+    /// The keys that the deleted ranges have spanned, and their bytes.
+    pub(super) spanned: (usize, usize),
 }
 
 impl Changes {
     /// Adds an update, with the expiry that its key had before.
-    fn record(&mut self, update: Update, previous_expiry: Option<KeyExpiry>) {
+    pub(super) fn record(&mut self, update: Update, previous_expiry: Option<KeyExpiry>) {
         let has_changed = |previous: &Versioned| previous.revision == update.revision;
         self.has_repeated |= update.previous.as_ref().map_or(self.has_deleted, has_changed);
         self.has_deleted |= update.value.is_none();
@@ -168,56 +166,6 @@ impl Machine {
         }
     }
 
-    /// Returns the result of a write as its sender gets it. The stored result stays as it is: it
-    /// has to be the same on all nodes, whatever version they run.
-    pub(crate) fn for_sender(&self, content: &Content, mut result: WriteResult) -> WriteResult {
-        let (Content::Batch(operations), WriteResult::Batch(batch)) = (content, &mut result) else {
-            return result;
-        };
-        if let [_, OpResult::Matched] = batch.results[..]
-            && let Some(Op { key, action: Action::Check, condition: None, .. }) =
-                operations.iter().last()
-            && let Some(found) = self.map.find(&key)
-        {
-            let is_wanted =
-                found.revision == batch.revision && found.value.len() <= MAX_READ_BACK_BYTES;
-            batch.value = is_wanted.then(|| found.to_bytes());
-        }
-        // An operation of a batch without effect may have found what an earlier one had set. No key
-        // ever has that revision.
-        if !batch.applied && !operations.independent {
-            let own_revision = Some(batch.revision);
-            for (op, result) in operations.iter().zip(&mut batch.results) {
-                if let OpResult::Mismatch { actual } = result
-                    && *actual == own_revision
-                {
-                    *actual = match op.action {
-                        Action::CheckNone => self.first_revision_with_prefix(&op.key),
-                        _ => self.map.find(&op.key).map(|found| found.revision),
-                    };
-                }
-            }
-        }
-        result
-    }
-
-    /// Returns the revision of the first key with a prefix.
-    fn first_revision_with_prefix(&self, prefix: &[u8]) -> Option<u64> {
-        self.map.with_prefix(prefix).next().map(|pair| pair.found().revision)
-    }
-
-    /// Returns the revision of a stored key that an appended key would not sort after.
-    ///
-    /// Revisions start again in a cluster that has imported the keys of another. A cursor would
-    /// miss a key that sorts before those.
-    fn revision_in_the_way(&self, appended: &Bytes) -> Option<u64> {
-        let later = appended_from(appended.clone());
-        self.map
-            .range(appended, later.end().map(|end| &end[..]))
-            .next()
-            .map(|pair| pair.found().revision)
-    }
-
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(
         &mut self,
@@ -244,7 +192,7 @@ impl Machine {
             self.map.prefetch(ops.iter().map(|op| &op.key[..]));
             self.expiries.prefetch(ops.iter().map(|op| &op.key[..]));
             for op in ops {
-                let result = if skips_rest {
+                let result = if skips_rest && !op.action.is_report() {
                     OpResult::Skipped
                 } else {
                     self.execute_op(revision, op, &mut changes)
@@ -255,6 +203,11 @@ impl Machine {
             }
         }
         let applied = results.iter().all(OpResult::is_applied);
+        let has_reports = operations.level >= Level::Five;
+        let reports_early = has_reports && !applied && is(Mutant::GetBeforeRollback);
+        if reports_early {
+            self.fill_in_reports(&ops, &mut results);
+        }
         let must_undo = !applied && !operations.independent;
         mutate!(must_undo, BatchHalfDone => false);
         if must_undo {
@@ -265,10 +218,15 @@ impl Machine {
             (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes) = totals_before;
             changes = Changes::default();
             for result in &mut results {
-                if result.is_applied() {
+                if result.is_applied()
+                    && !matches!(result, OpResult::Found { .. } | OpResult::Time(_))
+                {
                     *result = OpResult::Skipped;
                 }
             }
+        }
+        if has_reports && !reports_early {
+            self.fill_in_reports(&ops, &mut results);
         }
         if changes.has_deleted || !changes.transient.is_empty() {
             for update in changes.updates.iter().filter(|update| update.value.is_none()) {
@@ -304,7 +262,12 @@ impl Machine {
             }
         }
         let (value, expiry, result, cause) = match action {
-            Action::Check => return OpResult::Matched,
+            // A report gets its result at the end of the batch.
+            Action::Check | Action::Get | Action::Now { .. } => return OpResult::Matched,
+            Action::DeleteRange { end, feed } => {
+                let range = KeyRange::new(key.clone(), end.clone()).of_feed(*feed);
+                return self.delete_range(revision, &range, changes);
+            }
             Action::CheckNone => {
                 let first = self.first_revision_with_prefix(key);
                 return first.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual: first });
@@ -348,14 +311,17 @@ impl Machine {
                 }
                 None => return OpResult::Expires { found: false },
             },
-            Action::Add { by, within } => {
+            Action::Add { by, within, expiry } => {
                 let Some(value) = current.map_or(Some(0), |current| counter(current.value)) else {
                     return OpResult::NotANumber;
                 };
                 let (min, max) = within.unwrap_or((i64::MIN, i64::MAX));
                 let sum = value.checked_add(*by).filter(|sum| (min..=max).contains(sum));
                 let Some(sum) = sum else { return OpResult::OutOfRange { value } };
-                (sum.to_string().into(), Expiry::Keep, OpResult::Value(sum), Cause::Added)
+                let keeps = !expiry.is_end() || self.expiries.get(key).is_some();
+                mutate!(keeps, AdditionProlongs => !expiry.is_end());
+                let expiry = if keeps { Expiry::Keep } else { *expiry };
+                (sum.to_string().into(), expiry, OpResult::Value(sum), Cause::Added)
             }
         };
         // The pair stays as this batch has written it. Otherwise a few kilobytes of operations
@@ -408,6 +374,7 @@ impl Machine {
             Expiry::Keep => return Ok(self.expiries.get(key)),
             Expiry::Never => return Ok(self.clear_expiry(key)),
             Expiry::After(ttl) => self.expiries.expiry_after(millis(ttl)),
+            Expiry::At(date) => self.expiries.expiry_at(date),
             Expiry::Lease(lease) if !self.may_use(lease, client) => {
                 return Err(OpResult::NoSuchLease);
             }
@@ -489,9 +456,7 @@ mod tests {
     use super::super::tests::{bytes, founded, run};
     use super::*;
     use crate::kv::{CLIENT_WINDOW, Decision};
-    use crate::types::{
-        Batch, ClientKey, ClientNumber, Command, Kept, KeyRange, Level, Outcome, Patch,
-    };
+    use crate::types::{Batch, ClientKey, ClientNumber, Command, Kept, Outcome, Patch};
 
     fn carried_out(
         machine: &mut Machine,

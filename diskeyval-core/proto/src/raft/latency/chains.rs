@@ -37,6 +37,8 @@ impl Chains {
     ) {
         match placeholder {
             Placeholder::OwnLease => operations.fill_in_lease(index),
+            // It does not depend on the index.
+            Placeholder::CounterExpiry => {}
             Placeholder::Predecessor(link) => {
                 // Both kinds of sessions are named by the entries that have opened them.
                 let of_client = operations.client.as_ref().and_then(|client| client.number);

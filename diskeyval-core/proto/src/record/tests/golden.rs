@@ -97,8 +97,12 @@ fn inputs() -> Vec<Input> {
     let chained = Batch::from(Op::set("k", "v"))
         .with_placeholder(crate::types::Placeholder::Predecessor(link));
     let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
-    let query =
-        crate::types::RangeQuery { range: KeyRange::prefix("f/"), reversed: true, limit: 3 };
+    let query = crate::types::RangeQuery {
+        range: KeyRange::prefix("f/"),
+        reversed: true,
+        limit: 3,
+        keys_only: false,
+    };
     let further = [
         Input::Memory(usage),
         ask((99, Request::LookUp(vec!["k".into()], Vec::new(), read))),

@@ -31,6 +31,12 @@ pub fn prefix_of_appended(key: &[u8]) -> &[u8] {
     &key[..key.len().saturating_sub(DIGITS)]
 }
 
+/// Returns `true` if a key has the form of an entry of a feed whose prefix has this length.
+pub(in crate::types) fn is_appended(key: &[u8], prefix_len: usize) -> bool {
+    let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+    key.get(prefix_len..).is_some_and(|rest| rest.len() == DIGITS && rest.iter().all(is_digit))
+}
+
 /// Returns the range from the key of an append on, in which the keys of later appends with its
 /// prefix lie.
 ///

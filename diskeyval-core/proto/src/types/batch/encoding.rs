@@ -76,6 +76,20 @@ enum ActionHead {
         value_len: u32,
         expiry: Encoded,
     },
+    /// Level 5, like all below.
+    AddExpiring {
+        by: i64,
+        within: Option<(i64, i64)>,
+        expiry: Encoded,
+    },
+    Get,
+    DeleteRange {
+        end_len: Option<u32>,
+        feed: Option<u32>,
+    },
+    Now {
+        resets: bool,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -94,6 +108,17 @@ enum ConditionHead {
 impl Head {
     fn level(&self) -> Level {
         match (&self.action, &self.condition) {
+            (
+                ActionHead::AddExpiring { .. }
+                | ActionHead::Get
+                | ActionHead::DeleteRange { .. }
+                | ActionHead::Now { .. }
+                | ActionHead::Set { expiry: Encoded::At(_), .. }
+                | ActionHead::Patch { expiry: Encoded::At(_), .. }
+                | ActionHead::Append { expiry: Encoded::At(_), .. }
+                | ActionHead::Expire(Encoded::At(_)),
+                _,
+            ) => Level::Five,
             (ActionHead::CheckCount { .. } | ActionHead::Append { .. }, _) => Level::Four,
             (ActionHead::Patch { .. }, _) | (_, ConditionHead::AbsentSince(_)) => Level::Three,
             _ => Level::Two,
@@ -104,7 +129,11 @@ impl Head {
     fn is_valid(&self) -> bool {
         let is_unconditional = matches!(self.condition, ConditionHead::None);
         match self.action {
-            ActionHead::CheckCount { .. } => is_unconditional,
+            ActionHead::CheckCount { .. } | ActionHead::DeleteRange { .. } | ActionHead::Get => {
+                is_unconditional
+            }
+            ActionHead::Now { .. } => is_unconditional && self.key_len == 0,
+            ActionHead::AddExpiring { expiry: Encoded::Never | Encoded::Keep, .. } => false,
             ActionHead::Append { .. } => is_unconditional && self.key_len as usize >= DIGITS,
             _ => true,
         }
@@ -147,7 +176,16 @@ fn write(op: &Op, out: &mut BytesMut) {
         }
         Action::Delete => (ActionHead::Delete, None),
         Action::Expire(expiry) => (ActionHead::Expire((*expiry).into()), None),
-        Action::Add { by, within } => (ActionHead::Add { by: *by, within: *within }, None),
+        &Action::Add { by, within, expiry } if expiry.is_end() => {
+            (ActionHead::AddExpiring { by, within, expiry: expiry.into() }, None)
+        }
+        &Action::Add { by, within, .. } => (ActionHead::Add { by, within }, None),
+        Action::Get => (ActionHead::Get, None),
+        Action::DeleteRange { end, feed } => (
+            ActionHead::DeleteRange { end_len: end.as_ref().map(length), feed: *feed },
+            end.as_ref(),
+        ),
+        &Action::Now { resets } => (ActionHead::Now { resets }, None),
         Action::Lease(LeaseAction::Grant(ttl)) => (ActionHead::Grant(millis(*ttl)), None),
         Action::Lease(LeaseAction::Renew(lease)) => (ActionHead::Renew(*lease), None),
         Action::Lease(LeaseAction::Revoke(lease)) => (ActionHead::Revoke(*lease), None),
@@ -196,7 +234,16 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ActionHead::Append { value_len, expiry } => Action::Append(part(value_len)?, expiry.into()),
         ActionHead::Delete => Action::Delete,
         ActionHead::Expire(expiry) => Action::Expire(expiry.into()),
-        ActionHead::Add { by, within } => Action::Add { by, within },
+        ActionHead::Add { by, within } => Action::Add { by, within, expiry: Expiry::Keep },
+        ActionHead::AddExpiring { by, within, expiry } => {
+            Action::Add { by, within, expiry: expiry.into() }
+        }
+        ActionHead::Get => Action::Get,
+        ActionHead::DeleteRange { end_len: None, feed } => Action::DeleteRange { end: None, feed },
+        ActionHead::DeleteRange { end_len: Some(len), feed } => {
+            Action::DeleteRange { end: Some(part(len)?), feed }
+        }
+        ActionHead::Now { resets } => Action::Now { resets },
         ActionHead::Grant(millis) => {
             Action::Lease(LeaseAction::Grant(Duration::from_millis(millis)))
         }
@@ -222,6 +269,7 @@ fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
         ActionHead::Set { value_len: len, .. }
         | ActionHead::Patch { patch_len: len, .. }
         | ActionHead::Append { value_len: len, .. }
+        | ActionHead::DeleteRange { end_len: Some(len), .. }
         | ActionHead::CheckCount { end_len: Some(len), .. } => len,
         _ => 0,
     };
@@ -299,7 +347,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::types::{Batch, KeyRange};
+    use crate::types::{Batch, KeyRange, Timestamp};
 
     fn every_kind() -> Vec<Op> {
         alloc::vec![
@@ -324,6 +372,11 @@ mod tests {
             Op::check_count(KeyRange::prefix("seats/"), 0..=9),
             Op::check_count(KeyRange::all(), 1..=u64::MAX),
             Op::append("feed/", "v").expires(Duration::from_secs(7)),
+            Op::add("n", 1).within(0..=9).expires(Timestamp::from_millis(u64::MAX)),
+            Op::delete_range(KeyRange::feed("feed/")),
+            Op::delete_range(KeyRange::all()),
+            Op::get("k"),
+            Op::now(),
         ]
     }
 
@@ -352,11 +405,11 @@ mod tests {
     fn any_other_number_of_operations_is_refused() {
         let Operations { count, bytes, .. } =
             Batch::from(every_kind()).into_operations().expect("no mistake");
-        assert_eq!(count, 20);
+        assert_eq!(count, 25);
         for (count, bytes) in [
-            (19, bytes.clone()),
-            (21, bytes.clone()),
-            (20, bytes.slice(..bytes.len() - 1)),
+            (24, bytes.clone()),
+            (26, bytes.clone()),
+            (25, bytes.slice(..bytes.len() - 1)),
             (0, Bytes::new()),
             (u32::MAX, bytes),
         ] {

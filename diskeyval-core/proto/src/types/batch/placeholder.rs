@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::{Action, Batch, Condition, LeaseAction, Op, Operations};
 use crate::types::lock_key::{is_lock_key, key_in_queue};
-use crate::types::{Expect, Expiry, Index, LeaseId};
+use crate::types::{Expect, Expiry, Index, LeaseId, Level};
 
 /// What the leader has to fill in. It travels in the time of the batch, which the leader replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +21,9 @@ pub(crate) enum Placeholder {
     /// The revision of the link before this one, in the condition. The first link of a chain has an
     /// ordinary condition.
     Predecessor(ChainLink),
+    /// The expiry of the addition in [`Batch::adding_expiring`], if the log has level 5. Otherwise
+    /// the batch stays as it is.
+    CounterExpiry,
 }
 
 /// The place of a transaction in a chain, in which each was computed from the changes of the one
@@ -37,6 +40,7 @@ impl Placeholder {
     fn encode(self) -> u64 {
         match self {
             Placeholder::OwnLease => 1,
+            Placeholder::CounterExpiry => 2,
             Placeholder::Predecessor(link) => link.chain << 8 | u64::from(link.position),
         }
     }
@@ -44,6 +48,7 @@ impl Placeholder {
     fn decode(time: u64) -> Option<Placeholder> {
         match (time >> 8, time.to_le_bytes()[0]) {
             (0, 1) => Some(Placeholder::OwnLease),
+            (0, 2) => Some(Placeholder::CounterExpiry),
             (0, _) => None,
             (chain, position) => Some(Placeholder::Predecessor(ChainLink { chain, position })),
         }
@@ -60,6 +65,15 @@ impl Batch {
         Batch::from(ops).independent().with_placeholder(Placeholder::OwnLease)
     }
 
+    /// Returns the batch that creates a counter with a time to live, and adds to it. Only level 5
+    /// can also give that time to a counter that exists without one. Programs of 0.2.0 make this
+    /// call, so it must not raise the level.
+    pub(crate) fn adding_expiring(key: Bytes, by: i64, ttl: Duration) -> Batch {
+        let create = Op::set(key.clone(), "0").expires(ttl).only_if(Expect::Absent);
+        let batch = Batch::from([create, Op::add(key, by)]).independent();
+        batch.with_placeholder(Placeholder::CounterExpiry)
+    }
+
     pub(crate) fn with_placeholder(mut self, placeholder: Placeholder) -> Batch {
         self.operations.time = placeholder.encode();
         self
@@ -69,7 +83,7 @@ impl Batch {
     pub(crate) fn link(&self) -> Option<ChainLink> {
         match self.operations.placeholder()? {
             Placeholder::Predecessor(link) => Some(link),
-            Placeholder::OwnLease => None,
+            Placeholder::OwnLease | Placeholder::CounterExpiry => None,
         }
     }
 }
@@ -103,6 +117,19 @@ impl Operations {
         });
     }
 
+    /// Gives the addition the expiry with which its counter would be created.
+    pub(crate) fn fill_in_counter_expiry(&mut self) {
+        let ops: Vec<Op> = self.iter().collect();
+        if let [Op { key, action: Action::Set(_, ttl @ Expiry::After(_)), .. }, add] = &ops[..]
+            && let Action::Add { by, within, .. } = add.action
+            && add.key == *key
+        {
+            let add = Op { action: Action::Add { by, within, expiry: *ttl }, ..add.clone() };
+            (self.bytes, self.level) =
+                (super::encoding::encode(&[ops[0].clone(), add]), Level::Five);
+        }
+    }
+
     fn change(&mut self, change: impl Fn(&mut Op)) {
         let mut ops: Vec<Op> = self.iter().collect();
         ops.iter_mut().for_each(change);
@@ -118,13 +145,15 @@ mod tests {
     #[test]
     fn placeholders_keep_their_numbers() {
         let link = Placeholder::Predecessor(ChainLink { chain: 3, position: 255 });
-        for (placeholder, time) in [(Placeholder::OwnLease, 1), (link, 0x3ff)] {
+        for (placeholder, time) in
+            [(Placeholder::OwnLease, 1), (Placeholder::CounterExpiry, 2), (link, 0x3ff)]
+        {
             assert_eq!(
                 (placeholder.encode(), Placeholder::decode(time)),
                 (time, Some(placeholder))
             );
         }
-        assert_eq!([0, 2].map(Placeholder::decode), [None, None]);
+        assert_eq!([0, 3].map(Placeholder::decode), [None, None]);
     }
 
     #[test]

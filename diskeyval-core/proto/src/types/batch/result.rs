@@ -1,15 +1,16 @@
 //! Results of batches, and of all writes as a session stores them.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::Bytes;
+use bytes::{Buf, BufMut, Bytes};
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_OPERATIONS, appended_key};
 use crate::bounded::bounded;
-use crate::types::{IntoBytes, Outcome};
+use crate::types::{Doubt, Error, IntoBytes, Outcome, Refusal, Timestamp, Versioned};
 
 /// The result of a committed batch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,8 +24,8 @@ pub struct BatchResult {
     /// The result of each operation, in order.
     #[serde(deserialize_with = "bounded::<MAX_OPERATIONS, _, _>")]
     pub results: Vec<OpResult>,
-    /// The value that was read back, if the node that answers still has it. It is no part of the
-    /// replicated state.
+    /// The value that was read back, if the node that answers still has it, or the values of all
+    /// `get` operations ([`pack_value`]). It is no part of the replicated state.
     #[serde(skip)]
     pub(crate) value: Option<Bytes>,
     /// The batch has entered the queue of a lock, and the node that answers has no other key in it.
@@ -37,7 +38,60 @@ pub struct BatchResult {
     pub(crate) pause_ms: u32,
 }
 
+/// Stands for the length of a value that the answer lacks.
+const LEFT_OUT: u32 = u32::MAX;
+
+/// Adds the value of the next `get` that has found its key: its length, and its bytes.
+pub(crate) fn pack_value(values: &mut Vec<u8>, value: Option<&[u8]>) {
+    values.put_u32_le(value.and_then(|value| value.len().try_into().ok()).unwrap_or(LEFT_OUT));
+    values.put_slice(value.unwrap_or_default());
+}
+
 impl BatchResult {
+    /// Returns the value that the [`get`](super::Op::get) at this place of the batch has read,
+    /// counted from 0. Returns `None` if there is no such key.
+    ///
+    /// # Errors
+    /// - [`Doubt::NoResult`]: the values of the batch have more than 64 KiB in all, or the answer
+    ///   was repeated after the key had changed. Read the key by another call.
+    /// - [`Refusal::BadBatch`]: the operation at that place is no `get`.
+    pub fn got(&self, place: usize) -> Result<Option<Versioned>, Error> {
+        let Some(&OpResult::Found { revision }) = self.results.get(place) else {
+            let why = format!("the batch has no `get` at place {place}, counted from 0");
+            return Err(Refusal::BadBatch { why }.into());
+        };
+        let Some(revision) = revision else { return Ok(None) };
+        let has_value =
+            |result: &&OpResult| matches!(result, OpResult::Found { revision: Some(_) });
+        let value = self.nth_value(self.results[..place].iter().filter(has_value).count());
+        let why = "the value is too large for the answer, or has changed since: read it by `get`";
+        let value = value.ok_or_else(|| Error::Unknown(Doubt::NoResult { why: why.into() }))?;
+        Ok(Some(Versioned { value, revision }))
+    }
+
+    fn nth_value(&self, nth: usize) -> Option<Bytes> {
+        let mut rest = self.value.clone()?;
+        let mut values = core::iter::from_fn(|| match rest.try_get_u32_le().ok()? {
+            LEFT_OUT => Some(None),
+            len => (len as usize <= rest.len()).then(|| Some(rest.split_to(len as usize))),
+        });
+        values.nth(nth)?
+    }
+
+    /// Returns the place and the result of the first operation that did not match, if there is one.
+    pub fn failed(&self) -> Option<(usize, OpResult)> {
+        let mut results = self.results.iter().copied().enumerate();
+        results.find(|(_, result)| !result.is_applied() && *result != OpResult::Skipped)
+    }
+
+    /// Returns the time that a [`now`](super::Op::now) has read, if the batch has one.
+    pub fn time(&self) -> Option<Timestamp> {
+        self.results.iter().find_map(|result| match result {
+            OpResult::Time(time) => Some(*time),
+            _ => None,
+        })
+    }
+
     /// Returns the key of an [`append`](super::Op::append) with this prefix. `nth` counts all
     /// appends of the batch, from 0.
     pub fn appended(&self, prefix: impl IntoBytes, nth: u16) -> Bytes {
@@ -72,7 +126,8 @@ pub enum OpResult {
     /// The value is no number that can be a counter. The operation had no effect.
     NotANumber,
     /// The sum would lie outside of the bounds, or of what a counter can be; or the number of keys
-    /// in a range lies outside of its bounds. The operation had no effect.
+    /// in a range lies outside of its bounds, or is too large to delete. The operation had no
+    /// effect.
     OutOfRange {
         /// The value of the counter, which stays, or the number of keys.
         value: i64,
@@ -89,6 +144,18 @@ pub enum OpResult {
     LeaseFull,
     /// The operation had no effect, because another one of the batch did not match.
     Skipped,
+    /// A `get` has read its key. [`BatchResult::got`] returns the value.
+    Found {
+        /// Revision of the key after the batch, or `None` if it does not exist.
+        revision: Option<u64>,
+    },
+    /// A range was deleted.
+    DeletedRange {
+        /// The number of keys that were deleted.
+        keys: u32,
+    },
+    /// The time of the cluster.
+    Time(Timestamp),
 }
 
 impl OpResult {
@@ -99,6 +166,9 @@ impl OpResult {
             | OpResult::Set
             | OpResult::Deleted { .. }
             | OpResult::Value(_)
+            | OpResult::Found { .. }
+            | OpResult::DeletedRange { .. }
+            | OpResult::Time(_)
             | OpResult::Expires { .. } => true,
             OpResult::Mismatch { .. }
             | OpResult::NotANumber

@@ -2,7 +2,8 @@
 //!
 //! In format 1, a text with `\x` has the escapes of `get`, which other programs do not know. Format
 //! 2 has no such text, but `keyHex` and `valueHex`. No line shows its format, so the user has to
-//! say what such a text means.
+//! say what such a text means. Format 3 adds `expiresAt`, the end of a key in milliseconds
+//! since 1970.
 
 use std::cell::Cell;
 use std::io::{self, BufRead, Read};
@@ -14,12 +15,16 @@ use serde_json::Value;
 
 use super::documents::describe;
 use super::{Item, MIB, Pair, Sink, bounded};
+use crate::backup::since_1970;
 use crate::commands::files::unreadable;
 use crate::exit::Failure;
 
 /// A longer line is parsed while it is read. That is slower, but needs no copy of it, and stops at
 /// its first mistake.
 const LONGEST_KEPT: u64 = 4 * MIB as u64;
+
+/// A date in seconds lies below this, and would end every key without a word.
+const EARLIEST_END: f64 = 1e11;
 
 pub(super) const FORM: &str =
     r#"a line is {"key": "K", "value": "V"}, with "seconds" if the key expires"#;
@@ -32,6 +37,7 @@ struct Fields {
     value: Option<Shallow>,
     value_hex: Option<Shallow>,
     seconds: Option<Shallow>,
+    expires_at: Option<Shallow>,
     /// As `scan` and `watch` print it.
     #[serde(default, rename = "revision")]
     _revision: Option<IgnoredAny>,
@@ -73,7 +79,7 @@ pub(super) fn read(
         let fields = fields.map_err(|error| {
             if error.is_io() { failed(error.into()) } else { wrong(describe(&error)) }
         })?;
-        sink(Item::Pair(pair(fields, flags).map_err(wrong)?))?;
+        sink(item(fields, flags).map_err(wrong)?)?;
     }
     Ok(())
 }
@@ -96,7 +102,7 @@ impl<R: BufRead> Read for RestOfLine<R> {
     }
 }
 
-fn pair(fields: Fields, flags: ImportFlags) -> Result<Pair, String> {
+fn item(fields: Fields, flags: ImportFlags) -> Result<Item, String> {
     let bytes = |name: &str, given: Option<Shallow>, hex: Option<Shallow>| match (
         given.map(|given| given.0),
         hex,
@@ -129,5 +135,14 @@ fn pair(fields: Fields, flags: ImportFlags) -> Result<Pair, String> {
             .filter(|seconds| *seconds >= 0.01)
             .ok_or("`seconds` is a number from 0.01 on")
     };
-    Ok(Pair { key, value, seconds: fields.seconds.map(seconds).transpose()? })
+    let left = |Shallow(given)| {
+        let end = given.as_f64().filter(|end| *end >= EARLIEST_END);
+        let end = end.ok_or("`expiresAt` is a date in milliseconds since 1970, not in seconds")?;
+        Ok::<_, &str>(end / 1000.0 - since_1970().as_secs_f64())
+    };
+    let ends = [fields.seconds.map(seconds).transpose()?, fields.expires_at.map(left).transpose()?];
+    Ok(match ends.into_iter().flatten().reduce(f64::min) {
+        Some(..0.01) => Item::Ended,
+        seconds => Item::Pair(Pair { key, value, seconds }),
+    })
 }

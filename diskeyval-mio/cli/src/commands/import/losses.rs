@@ -20,7 +20,7 @@ impl Losses {
             Item::Unsupported(key, why) => left_out(key, why),
             Item::Loss(loss) => loss.clone(),
             // Only the node knows which values are too large, so writing reports all of those.
-            Item::Pair(_) | Item::Spared(..) | Item::TooLarge(_) => return,
+            Item::Pair(_) | Item::Ended | Item::Spared(..) | Item::TooLarge(_) => return,
         };
         self.count += 1;
         if self.first.len() < NAMED {

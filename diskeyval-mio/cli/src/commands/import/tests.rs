@@ -20,6 +20,7 @@ fn items(file: impl Into<Vec<u8>>, flags: ImportFlags) -> Result<Vec<String>, St
                 format!("not {}", key.escape_ascii())
             }
             Item::Loss(_) => "loss".into(),
+            Item::Ended => "ended".into(),
         });
         Ok(())
     };
@@ -271,4 +272,13 @@ proptest! {
 fn null_is_an_empty_value_of_consul() {
     let file = br#"[{"key":"a/","flags":0,"value":null}]"#;
     assert_eq!(items(file, ImportFlags::default()), Ok(vec!["a/=".to_owned()]));
+}
+
+#[test]
+fn a_key_ends_at_the_earlier_of_its_date_and_its_seconds() {
+    let line =
+        |fields: &str| items(format!(r#"{{"key":"a","value":"1",{fields}}}"#), <_>::default());
+    assert_eq!(line(r#""seconds":60,"expiresAt":1700000000000"#).unwrap(), ["ended"]);
+    assert_eq!(line(r#""seconds":60,"expiresAt":9700000000000"#).unwrap(), ["a=1"]);
+    assert!(line(r#""expiresAt":9700000000"#).unwrap_err().contains("not in seconds"));
 }

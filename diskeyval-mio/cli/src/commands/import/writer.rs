@@ -40,6 +40,8 @@ pub(super) struct Writer<'t> {
     revision: u64,
     left_out: u64,
     too_large: u64,
+    /// The keys whose dates have passed.
+    ended: u64,
     /// The losses that no check has foreseen, and that the user has not accepted.
     lost: u64,
     may_be_partial: bool,
@@ -72,6 +74,7 @@ impl<'t> Writer<'t> {
             revision: 0,
             left_out: 0,
             too_large: 0,
+            ended: 0,
             lost: 0,
             may_be_partial: flags.may_be_partial,
             refusal: None,
@@ -97,6 +100,10 @@ impl<'t> Writer<'t> {
         let are_written = format!("{} written", count(written, "key is", "keys are"));
         if self.left_out > 0 {
             log::notice(&format!("{} left out", count(self.left_out, "key is", "keys are")));
+        }
+        if self.ended > 0 {
+            let ended = count(self.ended, "key has", "keys have");
+            log::notice(&format!("{ended} expired since the export"));
         }
         if let Some(between) = &self.between {
             between.report_passed_over();
@@ -147,6 +154,7 @@ impl<'t> Writer<'t> {
                 self.batch.push(pair);
             }
             Item::Spared(key, why) => self.leave_out(&key, why),
+            Item::Ended => self.ended += 1,
             Item::Unsupported(key, why) => {
                 self.lost += u64::from(!self.may_be_partial);
                 self.leave_out(&key, &why);

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_proto::mutants::{ALL, Mutant, WAITING, arm, hits};
+use diskeyval_proto::mutants::{ALL, Mutant, arm, hits};
 use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
@@ -32,16 +32,7 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
             return Ok(ExitCode::SUCCESS);
         }
         Some(names) => names.split(',').map(find).collect::<Result<Vec<_>, _>>()?,
-        None => {
-            let waiting: Vec<&str> = WAITING.iter().map(|mutant| mutant.name()).collect();
-            if !waiting.is_empty() {
-                say(format_args!(
-                    "not tried until there is a level that the release before lacks: {}",
-                    waiting.join(",")
-                ));
-            }
-            ALL.iter().copied().filter(|mutant| !WAITING.contains(mutant)).collect()
-        }
+        None => ALL.to_vec(),
     };
     if let Some(scopes) = &args.explore {
         return super::explored::kill_all(&chosen, scopes, args);

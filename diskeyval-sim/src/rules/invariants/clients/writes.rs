@@ -1,12 +1,11 @@
 //! Checks that a write takes effect as often as its writer may believe, and gets the result of its
 //! own entry.
 
-use core::time::Duration;
-
 use diskeyval_core::Error;
 use diskeyval_proto::inspect::What;
 
 use super::{Asked, Clients, Invocation, Pending, ProcessRun, rules};
+use crate::rules::invariants::expiry::Counted;
 use crate::rules::invariants::findings::Findings;
 use crate::rules::invariants::store::{
     Expired, Sent, WriteId, WriteResult, id_of, is_without_effect,
@@ -27,7 +26,7 @@ pub(super) struct WriteRecord {
     /// It was written by a client outside the cluster.
     pub(super) is_from_outside: bool,
     /// What the clocks had counted when it was first requested. A later request may have no effect.
-    counted: Option<Duration>,
+    counted: Option<Counted>,
 }
 
 impl Clients {
@@ -69,10 +68,13 @@ impl Clients {
         if let Some(wrong) = self.store.wrong_time() {
             findings.broken(rules::MONOTONIC_TIME, || format!("at entry {index}, {wrong}"));
         }
-        for Expired { key, index: set_at, ttl } in self.store.expired() {
+        for Expired { key, index: set_at, ttl, has_aged } in self.store.expired() {
             let asked =
                 self.store.write_at(*set_at).and_then(|id| self.write_records.get(&id)?.counted);
-            let lived = self.counted.zip(asked).map(|(now, asked)| now.saturating_sub(asked));
+            let lived = self.counted.zip(asked).and_then(|(now, asked)| match has_aged {
+                false => Some(now.by_clocks.saturating_sub(asked.by_clocks)),
+                true => Some(now.with_outages?.saturating_sub(asked.with_outages?)),
+            });
             if let Some(lived) = lived.filter(|lived| lived < ttl) {
                 findings.broken(rules::NO_EARLY_EXPIRY, || {
                     format!(

@@ -62,6 +62,7 @@ impl Facts {
             | What::OpenSession { .. }
             | What::Write { .. }
             | What::Batch { .. }
+            | What::Date { .. }
             | What::Tick(_) => None,
         }
     }

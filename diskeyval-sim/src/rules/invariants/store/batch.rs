@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
+use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult, Timestamp, is_lock_key};
 use diskeyval_proto::inspect::operation::{
     Effect, LevelThree, Needs, Operation, has_predecessor, level_three, operations,
 };
@@ -32,7 +32,16 @@ impl Sent {
             {
                 op == Operation { needs: Needs::Like(Expect::Revision(0)), ..logged }
             }
-            _ => op == logged,
+            _ => match (&op.effect, &logged.effect) {
+                // The leader gives the addition of `add_expiring` its expiry.
+                (&Effect::Add { by, within, expiry: Expiry::Keep }, Effect::Add { .. })
+                    if sent.is_independent() =>
+                {
+                    matches!(logged.effect, Effect::Add { by: logged_by, within: bounds, .. } if (logged_by, bounds) == (by, within))
+                        && op.key == logged.key
+                }
+                _ => op == logged,
+            },
         };
         sent.is_independent() == logged.is_independent()
             && operations(sent).zip(operations(logged)).all(is_same)
@@ -68,7 +77,9 @@ pub(super) fn has_set_its_value(sent: &Sent, results: &[OpResult]) -> bool {
 /// Returns whether a node may give this result. No key has the revision of a batch without effect,
 /// so a node names another one where the model has found that.
 pub(super) fn fits(results: &[OpResult], told: &BatchResult) -> bool {
-    let has_effect = results.iter().any(OpResult::is_applied);
+    let is_report =
+        |result: &OpResult| matches!(result, OpResult::Found { .. } | OpResult::Time(_));
+    let has_effect = results.iter().any(|result| result.is_applied() && !is_report(result));
     let never = OpResult::Mismatch { actual: Some(told.revision) };
     let is_same = |(found, told): (&OpResult, &OpResult)| match *found == never && !has_effect {
         true => matches!(told, OpResult::Mismatch { .. }) && *told != never,
@@ -103,6 +114,25 @@ impl Changes {
 impl StoreModel {
     /// Carries out a batch, of a client if it was one. Returns the result of each operation.
     pub(super) fn execute_batch(&mut self, batch: &Batch, client: Option<u128>) -> Vec<OpResult> {
+        let mut results = self.execute_changes(batch, client);
+        for (op, result) in operations(batch).zip(&mut results) {
+            match op.effect {
+                Effect::Get => {
+                    *result = OpResult::Found { revision: self.now(&op.key).map(|(at, _)| at) }
+                }
+                Effect::Now { resets } => {
+                    if resets {
+                        self.expiries.reset_date();
+                    }
+                    *result = OpResult::Time(Timestamp::from_millis(self.expiries.date()));
+                }
+                _ => {}
+            }
+        }
+        results
+    }
+
+    fn execute_changes(&mut self, batch: &Batch, client: Option<u128>) -> Vec<OpResult> {
         let mut results = Vec::new();
         let mut changes = Changes { client, ..Changes::default() };
         let mut expiries = self.expiries.clone();
@@ -152,11 +182,13 @@ impl StoreModel {
         changes.next.get(key).cloned().unwrap_or_else(|| self.now(key))
     }
 
-    /// Returns the revisions of those of the chosen keys that exist, in the order of the keys.
-    fn revisions(&self, changes: &Changes, is_chosen: impl Fn(&Bytes) -> bool) -> Vec<u64> {
+    /// Returns those of the chosen keys that exist, in order, with their revisions.
+    fn existing(&self, changes: &Changes, is_chosen: impl Fn(&Bytes) -> bool) -> Vec<(Bytes, u64)> {
         let keys: BTreeSet<&Bytes> =
             self.keys.keys().chain(changes.next.keys()).filter(|key| is_chosen(key)).collect();
-        keys.into_iter().filter_map(|key| Some(self.state_of(changes, key)?.0)).collect()
+        keys.into_iter()
+            .filter_map(|key| Some((key.clone(), self.state_of(changes, key)?.0)))
+            .collect()
     }
 
     fn execute_op(
@@ -178,14 +210,16 @@ impl StoreModel {
                 return OpResult::Deleted { found };
             }
             Effect::CheckNone => {
-                let actual =
-                    self.revisions(changes, |other| other.starts_with(&key)).first().copied();
+                let actual = self
+                    .existing(changes, |other| other.starts_with(&key))
+                    .first()
+                    .map(|(_, at)| *at);
                 return actual.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual });
             }
             Effect::CheckCount { end, within: (least, most) } => {
                 let is_inside =
                     |other: &Bytes| key <= *other && end.as_ref().is_none_or(|end| other < end);
-                let count = self.revisions(changes, is_inside).len() as u64;
+                let count = self.existing(changes, is_inside).len() as u64;
                 if count < *least || count > *most {
                     return OpResult::OutOfRange { value: count.cast_signed() };
                 }
@@ -193,15 +227,35 @@ impl StoreModel {
             }
             Effect::Append(_, expiry) => {
                 let through_first_digit = &key[..key.len() - 19];
-                let later = self.revisions(changes, |other| {
+                let later = self.existing(changes, |other| {
                     key <= *other && other.starts_with(through_first_digit)
                 });
-                if !later.is_empty() {
-                    return OpResult::Mismatch { actual: later.first().copied() };
+                let is_in_the_way = |(other, _): &&(Bytes, u64)| {
+                    !self.has_level_five || is_entry(other, key.len() - 20)
+                };
+                if let Some((_, revision)) = later.iter().take(64).find(is_in_the_way) {
+                    return OpResult::Mismatch { actual: Some(*revision) };
                 }
                 *expiry
             }
             Effect::Set(_, expiry) | Effect::Expire(expiry) => *expiry,
+            Effect::Get | Effect::Now { .. } => return OpResult::Matched,
+            // No run has a range that is too large.
+            Effect::DeleteRange { end, feed } => {
+                let deleted = self.existing(changes, |other| {
+                    key <= *other
+                        && end.as_ref().is_none_or(|end| other < end)
+                        && feed.is_none_or(|prefix_len| is_entry(other, prefix_len as usize))
+                        && !is_lock_key(other)
+                });
+                let keys = u32::try_from(deleted.len()).expect("few keys");
+                for (key, _) in deleted {
+                    expiries.forget(&key);
+                    changes.note(key, None);
+                }
+                return OpResult::DeletedRange { keys };
+            }
+            Effect::Add { expiry, .. } if !expiries.has(&key) => *expiry,
             Effect::Add { .. } | Effect::Delete | Effect::Check => Expiry::Keep,
         };
         let mismatch = OpResult::Mismatch { actual: state.as_ref().map(|(revision, _)| *revision) };
@@ -232,6 +286,14 @@ impl StoreModel {
     }
 }
 
+/// Returns `true` if a key is an entry of a feed whose prefix has this length.
+fn is_entry(key: &[u8], prefix_len: usize) -> bool {
+    let digits = &key[prefix_len..];
+    digits.len() == 20
+        && digits.starts_with(b"00")
+        && digits.iter().all(|digit| b"0123456789abcdef".contains(digit))
+}
+
 /// Returns the result of an operation, and the state of the key if it changes.
 fn carry_out(
     revision: u64,
@@ -258,6 +320,9 @@ fn carry_out(
         | Effect::CheckCount { .. }
         | Effect::Grant(_)
         | Effect::Renew(_)
+        | Effect::Get
+        | Effect::DeleteRange { .. }
+        | Effect::Now { .. }
         | Effect::Revoke(_) => (OpResult::Matched, None),
         Effect::Set(value, _) | Effect::Append(value, _) => {
             (OpResult::Set, Some(Some((revision, value))))
@@ -268,7 +333,7 @@ fn carry_out(
         }
         Effect::Delete if state.is_none() => (OpResult::Deleted { found: false }, None),
         Effect::Delete => (OpResult::Deleted { found: true }, Some(None)),
-        Effect::Add { by, within: (least, most) } => {
+        Effect::Add { by, within: (least, most), .. } => {
             let text = state.as_ref().map_or(Ok("0"), |(_, value)| core::str::from_utf8(value));
             let number = text.ok().and_then(|text| Some((text, text.parse::<i64>().ok()?)));
             let Some((_, value)) = number.filter(|(text, value)| value.to_string() == *text) else {

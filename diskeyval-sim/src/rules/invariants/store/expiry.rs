@@ -17,6 +17,12 @@ pub(super) struct Expiries {
     time: u64,
     keys: BTreeMap<Bytes, End>,
     leases: BTreeMap<LeaseId, Lease>,
+    /// The date less the time, once there is a calendar.
+    epoch: Option<i64>,
+    /// The latest date of an earlier calendar.
+    floor: u64,
+    /// Nothing has expired at some moment since the last tick, so the leader may know of no end.
+    was_idle: bool,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -26,6 +32,7 @@ enum End {
         time: u64,
         index: u64,
         ttl: Duration,
+        has_aged: bool,
     },
     With(LeaseId),
 }
@@ -47,6 +54,8 @@ pub(crate) struct Expired {
     pub(crate) key: Bytes,
     pub(crate) index: u64,
     pub(crate) ttl: Duration,
+    /// Some of that time has passed by the calendar.
+    pub(crate) has_aged: bool,
 }
 
 fn millis(span: Duration) -> u64 {
@@ -62,10 +71,39 @@ impl Expiries {
         });
         let first = ends.chain(self.leases.values().map(|lease| lease.ends_at)).min();
         let left = first.map_or_default(|first| first.saturating_sub(self.time));
-        let most = self.time + (left / 8).clamp(2_000, 120_000);
+        self.was_idle |= first.is_none();
+        let is_free = self.was_idle && self.epoch.is_some();
+        let most = if is_free { u64::MAX } else { self.time + (left / 8).clamp(2_000, 120_000) };
         let former = self.time;
         self.time = former.max(time);
         (time < former || time > most).then(|| format!("the time goes from {former} to {time} ms"))
+    }
+
+    /// Returns the time of the cluster.
+    pub(super) fn date(&self) -> u64 {
+        self.epoch.map_or(0, |epoch| self.time.saturating_add_signed(epoch)).max(self.floor)
+    }
+
+    pub(super) fn reset_date(&mut self) {
+        self.floor = 0;
+    }
+
+    /// Sets the calendar. Returns what is wrong with the time that the leader has counted.
+    pub(super) fn set_date(&mut self, time: u64, aged: u64, epoch: i64) -> Option<String> {
+        self.floor = self.date();
+        let wrong = self.advance(time - aged);
+        (self.time, self.epoch) = (self.time + aged, Some(epoch));
+        self.leases.values_mut().for_each(|lease| lease.ends_at += aged);
+        for end in self.keys.values_mut() {
+            if let End::At { has_aged, .. } = end {
+                *has_aged |= aged > 0;
+            }
+        }
+        wrong
+    }
+
+    pub(super) fn has(&self, key: &Bytes) -> bool {
+        self.keys.contains_key(key)
     }
 
     /// Returns when a key expires that has no lease.
@@ -105,7 +143,13 @@ impl Expiries {
             Expiry::Keep => return true,
             Expiry::Lease(lease) if self.lease(lease, client).is_some() => End::With(lease),
             Expiry::Lease(_) => return false,
-            Expiry::After(ttl) => End::At { time: self.time + millis(ttl) + 1, index, ttl },
+            Expiry::After(ttl) => {
+                End::At { time: self.time + millis(ttl) + 1, index, ttl, has_aged: false }
+            }
+            Expiry::At(date) => {
+                let time = date.as_millis().saturating_sub_signed(self.epoch.unwrap_or_default());
+                End::At { time: time.max(self.time), index, ttl: Duration::ZERO, has_aged: false }
+            }
             _ => {
                 self.forget(key);
                 return true;
@@ -167,13 +211,18 @@ impl StoreModel {
     /// Deletes what is due: the earliest first, and of the same time keys before leases.
     pub(super) fn expire(&mut self) {
         let now = self.expiries.time;
+        self.expiries.was_idle = false;
         let mut due: Vec<(u64, bool, Result<Expired, LeaseId>)> = Vec::new();
         for (key, end) in &self.expiries.keys {
-            if let End::At { time, index, ttl } = end
+            if let End::At { time, index, ttl, has_aged } = end
                 && *time <= now
             {
                 let (key, index) = (key.clone(), *index);
-                due.push((*time, false, Ok(Expired { key, index, ttl: *ttl })));
+                due.push((
+                    *time,
+                    false,
+                    Ok(Expired { key, index, ttl: *ttl, has_aged: *has_aged }),
+                ));
             }
         }
         let leases = self.expiries.leases.iter().filter(|(_, lease)| lease.ends_at <= now);

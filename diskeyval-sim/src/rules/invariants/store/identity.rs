@@ -48,10 +48,14 @@ impl WriteId {
                     (op.key, value).hash(rest.get_or_insert_default())
                 }
                 Effect::Add { by, .. } => (op.key, by).hash(rest.get_or_insert_default()),
-                Effect::Delete => op.key.hash(rest.get_or_insert_default()),
+                Effect::Delete | Effect::DeleteRange { .. } => {
+                    op.key.hash(rest.get_or_insert_default())
+                }
                 Effect::Check
                 | Effect::CheckNone
                 | Effect::CheckCount { .. }
+                | Effect::Get
+                | Effect::Now { .. }
                 | Effect::Expire(_)
                 | Effect::Renew(_)
                 | Effect::Revoke(_) => {}

@@ -1,7 +1,9 @@
 //! Additions and appends: changes that read nothing, and so do not conflict with each other.
 
+use std::time::Duration;
+
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, OpExt, counter, prefix_of_appended};
+use diskeyval_proto::internal::{Action, OpExt, counter, prefix_of_appended, whole};
 use diskeyval_proto::text::escape;
 use diskeyval_proto::{Error, Expiry, IntoBytes, Op, OpResult, Refusal};
 
@@ -18,7 +20,11 @@ impl Transaction {
     #[doc(alias = "increment")]
     pub fn add(&mut self, key: impl IntoBytes, by: i64) {
         let key = key.into_bytes();
-        if self.footprint.accesses.contains_key(&key) {
+        if let Some(access) = self.footprint.accesses.get(&key) {
+            if access.change.is_none() && !self.state.has(&key) {
+                // A client has only listed the key. This run does not count.
+                return self.missing.keys.push(key);
+            }
             // The transaction ends with that error.
             _ = self.add_to_value(key, by);
             return;
@@ -27,6 +33,17 @@ impl Transaction {
         match sum.checked_add(by) {
             Some(total) => *sum = total,
             None => self.mistake = Some(out_of_range(&key)),
+        }
+    }
+
+    /// Adds a number to a counter, as [`add`](Transaction::add) does. If the counter has no expiry,
+    /// it expires after `ttl`. A later `set` or `delete` of the key undoes that.
+    pub fn add_expiring(&mut self, key: impl IntoBytes, by: i64, ttl: Duration) {
+        let key = key.into_bytes();
+        self.add(key.clone(), by);
+        match whole(ttl) {
+            Some(ttl) => _ = self.footprint.counter_ttls.entry(key).or_insert(ttl),
+            None => self.mistake = Some(Refusal::BadTtl { given: ttl }),
         }
     }
 
@@ -60,7 +77,9 @@ impl Transaction {
         let value =
             self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key));
         let sum = sum_of(&key, value.as_deref(), by).map_err(|refusal| self.fail(refusal))?;
+        let ttl = self.footprint.counter_ttls.remove_entry(&key);
         self.set_with(key, sum.to_string(), self.expiry.unwrap_or(Expiry::Keep));
+        self.footprint.counter_ttls.extend(ttl);
         Ok(())
     }
 }
@@ -120,8 +139,8 @@ fn out_of_range(key: &[u8]) -> Refusal {
 pub(crate) fn key_in_the_way(prefix: &[u8]) -> Refusal {
     let why = format!(
         "a key with the prefix \"{}\" sorts after the one that would be appended, so a cursor \
-         would miss the new key; it is of another feed, or was imported from another cluster: \
-         append with a prefix that no other key has, and end it with a separator such as `/`",
+         would miss the new key: append with another prefix. Such a key was imported from another \
+         cluster, or is no entry, which only `finish-upgrade` lets an upgraded cluster pass over",
         escape(prefix)
     );
     Refusal::NotApplied { why }

@@ -5,6 +5,7 @@
 //! of those fails, all reads were still valid, and the failure is final.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Access, Mutant, appended_from, appended_key, is};
@@ -18,6 +19,8 @@ pub(super) struct Footprint {
     distinct_counts: BTreeSet<([Option<Bytes>; 4], u64)>,
     /// The sums that are added to keys without an access.
     pub(super) sums: BTreeMap<Bytes, i64>,
+    /// The times to live that counters get if they have none.
+    pub(super) counter_ttls: BTreeMap<Bytes, Duration>,
     /// Prefixes, values and expiries, in order.
     pub(super) appends: Vec<(Bytes, Bytes, Expiry)>,
 }
@@ -100,6 +103,9 @@ impl Footprint {
         for (key, by) in &self.sums {
             operations.push(Op::add(key.clone(), *by));
             operations.extend(expiry.map(|expiry| Op::expire(key.clone(), expiry)));
+        }
+        for (key, ttl) in &self.counter_ttls {
+            operations.push(Op::add(key.clone(), 0).expires(*ttl));
         }
         for (prefix, value, expiry) in &self.appends {
             operations.push(Op::append(prefix.clone(), value.clone()).expires(*expiry));

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Change, KeyRangeExt, MAX_PAIRS, Mutant, RangeQuery, ScanExt, is};
-use diskeyval_proto::{Error, KeyRange, Refusal, Scan};
+use diskeyval_proto::{Error, KeyRange, Refusal, Scan, is_lock_key};
 
 use super::Transaction;
 use super::footprint::{Count, check_operations};
@@ -37,12 +37,22 @@ impl Transaction {
     /// - [`Refusal::NotFetched`]: as [`get`](Transaction::get).
     /// - [`Refusal::ReversedRange`]: the range ends before it starts.
     /// - [`Refusal::BadBatch`]: the transaction has [appended](Transaction::append) to the range.
-    pub fn count(&mut self, range: KeyRange) -> Result<u64, Error> {
+    pub fn count(&mut self, range: impl Into<KeyRange>) -> Result<u64, Error> {
+        let range = range.into().bounds();
         self.check_range(&range)?;
         let changed: Vec<Bytes> = self.footprint.changed_in(&range).cloned().collect();
-        let has_keys = self.require_keys(&changed);
+        // A key that a client has listed and then deleted needs no value.
+        let unknown =
+            |key: &&Bytes| !self.state.knows(key) || self.footprint.sums.contains_key(*key);
+        let has_keys =
+            self.require_keys(&changed.iter().filter(unknown).cloned().collect::<Vec<_>>());
         let Some(stored) = self.state.count(&range) else {
-            return Err(self.miss_range(range, false, 0));
+            return Err(self.miss_range(RangeQuery {
+                range,
+                reversed: false,
+                limit: 0,
+                keys_only: false,
+            }));
         };
         has_keys?;
 
@@ -83,7 +93,9 @@ impl Transaction {
         if wanted == 0 {
             return Ok(Vec::new());
         }
-        let (stored, keys) = self.keys_of(range, reversed, wanted)?;
+        let (stored, keys) = self.keys_of(&scan, wanted)?;
+        // The other keys between the entries of a feed are checked, too: they count.
+        let range = &range.bounds();
         if keys.len() > MAX_PAIRS {
             return Err(self.fail(Refusal::TooLarge {
                 what: "range",
@@ -111,6 +123,21 @@ impl Transaction {
         Ok(keys.iter().map(|key| (key.clone(), value_of(key))).collect())
     }
 
+    /// Deletes the keys of a range, but for those of locks. Returns their number. The transaction
+    /// commits only if no key in the range was set or deleted meanwhile.
+    ///
+    /// # Errors
+    /// As [`range`](Transaction::range): the range may have 1000 keys.
+    pub fn delete_range(&mut self, range: impl Into<KeyRange>) -> Result<u64, Error> {
+        let pairs = self.range(Scan::from(range.into()).keys_only())?;
+        let mut deleted = 0;
+        for (key, _) in pairs.into_iter().filter(|(key, _)| !is_lock_key(key)) {
+            self.delete(key);
+            deleted += 1;
+        }
+        Ok(deleted)
+    }
+
     fn check_range(&mut self, range: &KeyRange) -> Result<(), Error> {
         if range.is_reversed() {
             return Err(self.fail(Refusal::ReversedRange));
@@ -130,26 +157,34 @@ impl Transaction {
 
     /// Returns the first keys of a range without the own changes, and the `wanted` first ones with
     /// them. The first list reaches at least as far as the second.
-    fn keys_of(
-        &mut self,
-        range: &KeyRange,
-        reversed: bool,
-        wanted: usize,
-    ) -> Result<(Vec<Bytes>, Vec<Bytes>), Error> {
+    fn keys_of(&mut self, scan: &Scan, wanted: usize) -> Result<(Vec<Bytes>, Vec<Bytes>), Error> {
+        let (range, reversed) = (&scan.range().bounds(), scan.is_descending());
         let changed: Vec<Bytes> = self.footprint.changed_in(range).cloned().collect();
         let sums: Vec<Bytes> =
             changed.iter().filter(|key| self.footprint.sums.contains_key(*key)).cloned().collect();
         let has_sums = self.require_keys(&sums);
         // Each own deletion may hide one of the stored keys.
         let needed = wanted + changed.iter().filter(|key| self.has_deleted(key)).count();
-        let Some(stored) = self.state.keys(range, reversed, needed) else {
-            return Err(self.miss_range(range.clone(), reversed, needed));
+        let limit = u32::try_from(needed).unwrap_or(u32::MAX);
+        let mut query =
+            RangeQuery { range: range.clone(), reversed, limit, keys_only: !scan.has_values() };
+        let stored = loop {
+            let Some(stored) = self.state.keys(&query) else { return Err(self.miss_range(query)) };
+            let others = stored.iter().filter(|key| !scan.range().contains(key)).count();
+            if stored.len() < query.limit as usize || stored.len() - others >= needed {
+                break stored;
+            }
+            check_operations(others).map_err(|why| self.fail(why))?;
+            query.limit = query.limit.saturating_mul(2);
         };
         has_sums?;
         sums.iter().try_for_each(|key| self.settle_sum(key))?;
 
-        let merged: BTreeSet<&Bytes> =
-            stored.iter().chain(&changed).filter(|key| !self.has_deleted(key)).collect();
+        let merged: BTreeSet<&Bytes> = stored
+            .iter()
+            .chain(&changed)
+            .filter(|key| !self.has_deleted(key) && scan.range().contains(key))
+            .collect();
         let keys = first_keys(merged.into_iter().cloned(), reversed, wanted);
         Ok((stored, keys))
     }
@@ -161,19 +196,15 @@ impl Transaction {
         if self.missing.keys.len() > before { Err(Refusal::NotFetched.into()) } else { Ok(()) }
     }
 
-    fn miss_range(&mut self, range: KeyRange, reversed: bool, limit: usize) -> Error {
-        self.missing.ranges.push(RangeQuery {
-            range,
-            reversed,
-            limit: u32::try_from(limit).unwrap_or(u32::MAX),
-        });
+    fn miss_range(&mut self, query: RangeQuery) -> Error {
+        self.missing.ranges.push(query);
         Refusal::NotFetched.into()
     }
 
     /// Lets the commit check the stored key, even if an own change hides it. Returns whether there
     /// is such a key.
-    fn read_stored(&mut self, key: &Bytes) -> bool {
-        let revision = self.state.get(key).map(|found| found.revision);
+    pub(super) fn read_stored(&mut self, key: &Bytes) -> bool {
+        let revision = self.state.revision_of(key);
         let access = self.footprint.accesses.entry(key.clone()).or_default();
         if access.read.is_none() && access.change.is_some() && is(Mutant::HiddenKeyIsNotChecked) {
             return revision.is_some();

@@ -5,6 +5,9 @@
 //! of the answer; a range, like an absent key, only at the latter. They are of one state if these
 //! intervals overlap; otherwise all are fetched again. One request reads them from one state, so
 //! only writes of these keys cause a further attempt.
+//!
+//! For a new state, a client fetches what the last run of the function has asked for, and what the
+//! last complete run has used. Ranges that follow a cursor would otherwise pile up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -12,8 +15,9 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Lookup, RangeLookup, RangeQuery, mutate};
-use diskeyval_proto::{Error, Instant, KeyRange, Read, Request, Versioned};
+use diskeyval_proto::{Error, Instant, KeyRange, Read, Request, Timestamp, Versioned};
 
+use super::footprint::Footprint;
 use super::state::{State, Stored};
 use crate::api::handle::{Handle, answered, yield_if_due};
 
@@ -22,17 +26,21 @@ use crate::api::handle::{Handle, answered, yield_if_due};
 pub(super) struct Missing {
     pub(super) keys: Vec<Bytes>,
     pub(super) ranges: Vec<RangeQuery>,
+    /// The time of the cluster, which a node has to fetch, too.
+    pub(super) time: bool,
 }
 
 impl Missing {
     pub(super) fn is_empty(&self) -> bool {
-        self.keys.is_empty() && self.ranges.is_empty()
+        self.keys.is_empty() && self.ranges.is_empty() && !self.time
     }
 }
 
 /// Keys and ranges, and the revisions at which all of them were like this. There may be none.
 pub(super) struct Fetched {
     pub(super) keys: BTreeMap<Bytes, Option<Versioned>>,
+    /// The revisions of the keys that were fetched without their values.
+    listed: BTreeMap<Bytes, u64>,
     ranges: Vec<FetchedRange>,
     valid_from: u64,
     pub(super) valid_to: u64,
@@ -41,13 +49,19 @@ pub(super) struct Fetched {
 struct FetchedRange {
     query: RangeQuery,
     count: u64,
-    /// Their values are among the fetched keys.
+    /// They are among the fetched or the listed keys.
     first_keys: Vec<Bytes>,
 }
 
 impl Fetched {
     fn new() -> Fetched {
-        Fetched { keys: BTreeMap::new(), ranges: Vec::new(), valid_from: 0, valid_to: u64::MAX }
+        Fetched {
+            keys: BTreeMap::new(),
+            listed: BTreeMap::new(),
+            ranges: Vec::new(),
+            valid_from: 0,
+            valid_to: u64::MAX,
+        }
     }
 
     pub(super) fn count(&self, range: &KeyRange) -> Option<u64> {
@@ -57,14 +71,16 @@ impl Fetched {
             .map(|fetched| fetched.count)
     }
 
-    pub(super) fn first_keys(
-        &self,
-        range: &KeyRange,
-        reversed: bool,
-        limit: usize,
-    ) -> Option<Vec<Bytes>> {
+    /// Returns the revision of a key if it exists, or `None` if that is not known.
+    pub(super) fn revision_of(&self, key: &[u8]) -> Option<Option<u64>> {
+        let fetched = self.keys.get(key).map(|found| found.as_ref().map(|found| found.revision));
+        fetched.or_else(|| self.listed.get(key).copied().map(Some))
+    }
+
+    pub(super) fn first_keys(&self, query: &RangeQuery) -> Option<Vec<Bytes>> {
+        let limit = query.limit as usize;
         let FetchedRange { count, first_keys, .. } =
-            self.ranges.iter().find(|fetched| is_for(&fetched.query, range, reversed))?;
+            self.ranges.iter().find(|fetched| is_same(&fetched.query, query))?;
         let has_enough = first_keys.len() >= limit || first_keys.len() as u64 == *count;
         has_enough.then(|| first_keys.iter().take(limit).cloned().collect())
     }
@@ -88,12 +104,13 @@ impl Fetched {
         mutate!(valid, RangeOfAnotherState => 0..=u64::MAX);
         self.narrow(valid);
         let first_keys = found.pairs.iter().map(|(key, _)| key.clone()).collect();
+        let keys_only = query.keys_only;
         self.ranges.push(FetchedRange { query, count: found.count, first_keys });
-        found
-            .pairs
-            .into_iter()
-            .filter_map(|(key, lookup)| self.add(key, lookup, revision))
-            .collect()
+        let add = |(key, lookup)| match lookup {
+            Lookup::Found(found) if keys_only => self.listed.insert(key, found.revision).and(None),
+            lookup => self.add(key, lookup, revision),
+        };
+        found.pairs.into_iter().filter_map(add).collect()
     }
 
     fn narrow(&mut self, valid: RangeInclusive<u64>) {
@@ -108,8 +125,9 @@ impl Fetched {
     }
 }
 
-fn is_for(query: &RangeQuery, range: &KeyRange, reversed: bool) -> bool {
-    query.range == *range && query.reversed == reversed
+/// Returns `true` if two queries differ only in their limits.
+fn is_same(one: &RangeQuery, other: &RangeQuery) -> bool {
+    one.range == other.range && one.reversed == other.reversed && one.keys_only == other.keys_only
 }
 
 /// Reads the states of one transaction.
@@ -118,6 +136,8 @@ pub(super) struct Reader {
     asked: Option<BTreeSet<Bytes>>,
     /// The ranges that it has asked for, each with the most keys that it has needed.
     ranges: Vec<RangeQuery>,
+    /// The keys and ranges among these that the last complete run has used.
+    used: (BTreeSet<Bytes>, Vec<KeyRange>),
     /// The first read is linearizable. Local ones never go back, and include the write that has
     /// caused a conflict.
     read: Read,
@@ -131,8 +151,33 @@ impl Reader {
         Reader {
             asked: handle.is_client().then(|| key.into_iter().collect()),
             ranges: Vec::new(),
+            used: Default::default(),
             read,
         }
+    }
+
+    /// Notes what a complete run has used, and forgets the rest.
+    pub(super) fn keep_used(&mut self, footprint: &Footprint) {
+        if self.asked.is_some() {
+            self.used = Default::default();
+            self.forget_unused(footprint);
+            let ranges = self.ranges.iter().map(|query| query.range.clone()).collect();
+            self.used = (self.asked.clone().unwrap_or_default(), ranges);
+        }
+    }
+
+    /// Forgets what neither this run nor the last complete one has used.
+    pub(super) fn forget_unused(&mut self, footprint: &Footprint) {
+        let (Some(asked), (keys, ranges)) = (&mut self.asked, &self.used) else { return };
+        asked.retain(|key| {
+            footprint.accesses.contains_key(key)
+                || footprint.sums.contains_key(key)
+                || keys.contains(key)
+        });
+        let counted = footprint.counts.iter().map(|count| &count.asked);
+        let used: BTreeSet<_> =
+            counted.chain(ranges).map(|range| (range.start(), range.end())).collect();
+        self.ranges.retain(|query| used.contains(&(query.range.start(), query.range.end())));
     }
 
     fn next_read(&mut self) -> Read {
@@ -160,7 +205,7 @@ impl Reader {
         let mut optional = optional().difference(asked).cloned().collect();
         loop {
             let mut fetched = Fetched::new();
-            let all = Missing { keys: keys.clone(), ranges: self.ranges.clone() };
+            let all = Missing { keys: keys.clone(), ranges: self.ranges.clone(), time: false };
             self.fetch(&handle.until(end), all, mem::take(&mut optional), &mut fetched).await?;
             if fetched.is_of_one_state() {
                 return Ok(State::of(Stored::Some(fetched)));
@@ -172,6 +217,26 @@ impl Reader {
     pub(super) async fn extend(
         &mut self,
         handle: &Handle,
+        mut state: State,
+        missing: Missing,
+        end: Instant,
+    ) -> Result<State, Error> {
+        let needs_time = missing.time || state.time.is_some();
+        if !missing.keys.is_empty() || !missing.ranges.is_empty() {
+            let time = state.time;
+            state = self.add_keys(handle, state, missing, end).await?;
+            let is_after_keys = |(_, revision): &(Timestamp, u64)| matches!(&state.stored, Stored::Some(fetched) if fetched.valid_from <= *revision);
+            state.time = time.filter(is_after_keys);
+        }
+        if needs_time && state.time.is_none() {
+            state.time = Some(handle.until(end).time_and_revision().await?);
+        }
+        Ok(state)
+    }
+
+    async fn add_keys(
+        &mut self,
+        handle: &Handle,
         state: State,
         missing: Missing,
         end: Instant,
@@ -180,7 +245,7 @@ impl Reader {
             asked.extend(missing.keys.iter().cloned());
         }
         for query in &missing.ranges {
-            match self.ranges.iter_mut().find(|known| is_for(known, &query.range, query.reversed)) {
+            match self.ranges.iter_mut().find(|known| is_same(known, query)) {
                 Some(known) => known.limit = known.limit.max(query.limit),
                 None => self.ranges.push(query.clone()),
             }
@@ -201,7 +266,7 @@ impl Reader {
     async fn fetch(
         &mut self,
         handle: &Handle,
-        Missing { keys: mut left, mut ranges }: Missing,
+        Missing { keys: mut left, mut ranges, .. }: Missing,
         mut optional: Vec<Bytes>,
         fetched: &mut Fetched,
     ) -> Result<(), Error> {

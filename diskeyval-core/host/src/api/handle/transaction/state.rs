@@ -4,8 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Change, Found, Mutant, ViewExt, appended_key, is, mutate};
-use diskeyval_proto::{KeyRange, Versioned, View};
+use diskeyval_proto::internal::{
+    Change, Found, Mutant, RangeQuery, ViewExt, appended_key, is, mutate,
+};
+use diskeyval_proto::{KeyRange, Timestamp, Versioned, View};
 
 use super::blind::sum_of;
 use super::footprint::{Footprint, within};
@@ -24,6 +26,8 @@ pub(super) struct State {
     /// The keys that these commits add to, and that a client has not fetched.
     unknown_sums: BTreeSet<Bytes>,
     commits: usize,
+    /// The time of the cluster, and the revision at which it was read. No key is newer.
+    pub(super) time: Option<(Timestamp, u64)>,
 }
 
 pub(super) enum Stored {
@@ -45,7 +49,7 @@ impl Stored {
     fn contains(&self, key: &[u8]) -> Option<bool> {
         match self {
             Stored::All(view) => Some(view.find(key).is_some()),
-            Stored::Some(fetched) => fetched.keys.get(key).map(Option::is_some),
+            Stored::Some(fetched) => fetched.revision_of(key).map(|revision| revision.is_some()),
         }
     }
 
@@ -56,19 +60,28 @@ impl Stored {
         }
     }
 
-    fn keys(&self, range: &KeyRange, reversed: bool, limit: usize) -> Option<Vec<Bytes>> {
+    fn keys(&self, query: &RangeQuery) -> Option<Vec<Bytes>> {
+        let RangeQuery { range, reversed, limit, .. } = query;
         match self {
-            Stored::All(view) => {
-                Some(first_keys(view.pairs(range).map(|(key, _)| key.to_bytes()), reversed, limit))
-            }
-            Stored::Some(fetched) => fetched.first_keys(range, reversed, limit),
+            Stored::All(view) => Some(first_keys(
+                view.pairs(range).map(|(key, _)| key.to_bytes()),
+                *reversed,
+                *limit as usize,
+            )),
+            Stored::Some(fetched) => fetched.first_keys(query),
         }
     }
 }
 
 impl State {
     pub(super) fn of(stored: Stored) -> State {
-        State { stored, sent: BTreeMap::new(), unknown_sums: BTreeSet::new(), commits: 0 }
+        State {
+            stored,
+            sent: BTreeMap::new(),
+            unknown_sums: BTreeSet::new(),
+            commits: 0,
+            time: None,
+        }
     }
 
     /// Returns the revision of the stored keys.
@@ -84,7 +97,25 @@ impl State {
         self.commits > 0
     }
 
-    /// Returns `true` if it is known whether this key exists.
+    /// Returns `true` if the revision of this key is known, or that it is absent.
+    pub(super) fn knows(&self, key: &[u8]) -> bool {
+        self.is_sent(key) || self.stored.contains(key).is_some()
+    }
+
+    /// Returns `true` if a commit that is on its way changes this key.
+    pub(super) fn is_sent(&self, key: &[u8]) -> bool {
+        self.sent.contains_key(key)
+    }
+
+    /// Returns the revision of a key that the state [knows](State::knows), if the key exists.
+    pub(super) fn revision_of(&self, key: &[u8]) -> Option<u64> {
+        match &self.stored {
+            Stored::Some(fetched) if !self.is_sent(key) => fetched.revision_of(key)?,
+            _ => self.get(key).map(|found| found.revision),
+        }
+    }
+
+    /// Returns `true` if the value of this key is known, or that it is absent.
     pub(super) fn has(&self, key: &[u8]) -> bool {
         match &self.stored {
             Stored::All(_) => true,
@@ -114,17 +145,15 @@ impl State {
     }
 
     /// Returns the first keys of a range, or `None` if a client does not know them.
-    pub(super) fn keys(
-        &self,
-        range: &KeyRange,
-        reversed: bool,
-        limit: usize,
-    ) -> Option<Vec<Bytes>> {
+    pub(super) fn keys(&self, query: &RangeQuery) -> Option<Vec<Bytes>> {
+        let range = &query.range;
         if self.has_unknown_sum_in(range) {
             return None;
         }
         let deletions = within(&self.sent, range).filter(|(_, (sent, _))| sent.is_none()).count();
-        let mut keys = BTreeSet::from_iter(self.stored.keys(range, reversed, limit + deletions)?);
+        let limit = query.limit.saturating_add(u32::try_from(deletions).unwrap_or(u32::MAX));
+        let mut keys =
+            BTreeSet::from_iter(self.stored.keys(&RangeQuery { limit, ..query.clone() })?);
         for (key, (sent, _)) in within(&self.sent, range) {
             if sent.is_some() {
                 keys.insert(key.clone());
@@ -132,7 +161,7 @@ impl State {
                 keys.remove(key);
             }
         }
-        Some(first_keys(keys.into_iter(), reversed, limit))
+        Some(first_keys(keys.into_iter(), query.reversed, query.limit as usize))
     }
 
     fn has_unknown_sum_in(&self, range: &KeyRange) -> bool {
@@ -162,6 +191,7 @@ impl State {
             self.sent.clear();
         }
         self.commits += 1;
+        self.time = None;
         for (key, access) in &footprint.accesses {
             match &access.change {
                 Some(Change::Set(value, _)) => {
