@@ -331,7 +331,7 @@ impl Writer<'_, '_, '_> {
             }
             3 => self.service(22..=22),
             4 => self.service(24..=24),
-            5 => self.service(23..=32),
+            5 => self.service(23..=34),
             _ => {
                 self.out.extend([9, 12, 1, 5]);
                 self.fields([Self::cluster, Self::index])
@@ -491,6 +491,11 @@ impl Writer<'_, '_, '_> {
                 1 => self.fields([Self::number, Self::node, Self::text]),
                 _ => self.number().and_then(|()| self.option(Self::node)),
             },
+            33 => {
+                self.number()?;
+                self.list(|writer| writer.fields([Self::node, Self::number]))
+            }
+            34 => self.number().and_then(|()| self.option(Self::number)),
             // The others have no fields.
             _ => Ok(()),
         }
@@ -537,8 +542,9 @@ impl Writer<'_, '_, '_> {
 
     fn entry(&mut self) -> Result<()> {
         self.term()?;
-        let kind = self.any_kind(8)?;
+        let kind = self.any_kind(10)?;
         match kind {
+            10 => self.fields([Self::number; 4]),
             0 => {
                 self.cluster()?;
                 self.any_kind(2)?;
@@ -578,19 +584,22 @@ impl Writer<'_, '_, '_> {
 
     /// An operation of a batch.
     fn operation(&mut self) -> Result<()> {
-        let action = self.any_kind(9)?;
+        let action = self.any_kind(15)?;
         let value = if action == 1 { self.length()? } else { 0 };
         match action {
-            1 | 5 => {
-                let expiry = self.any_kind(4)?;
-                if expiry > 1 {
-                    self.number()?;
-                }
-            }
-            3 => {
+            1 | 5 => self.expiry()?,
+            3 | 12 => {
                 self.number()?;
                 self.option(|writer| writer.fields([Self::number, Self::number]))?;
+                if action == 12 {
+                    self.expiry()?;
+                }
             }
+            14 => {
+                self.option(|writer| writer.length().map(drop))?;
+                self.option(|writer| writer.length().map(drop))?;
+            }
+            15 => self.bool()?,
             6..=8 => self.number()?,
             _ => {}
         }
@@ -603,6 +612,10 @@ impl Writer<'_, '_, '_> {
         self.out.extend(std::iter::repeat_n(b'k', key));
         self.out.extend(std::iter::repeat_n(b'7', value + expected));
         Ok(())
+    }
+
+    fn expiry(&mut self) -> Result<()> {
+        if self.any_kind(5)? > 1 { self.number() } else { Ok(()) }
     }
 
     /// A small length, which is returned.

@@ -6,6 +6,10 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tracing::field::Empty;
+use tracing::level_filters::LevelFilter;
+use tracing::{Level, Span};
+
 pub(crate) const CONNECTIONS: &str = "diskeyval_core::host::connections";
 pub(crate) const DISK_WORKER: &str = "diskeyval_core::host::worker";
 pub(crate) const EVENTS: &str = "diskeyval_core::host::journal";
@@ -33,6 +37,38 @@ pub fn log_guarded(event: impl FnOnce()) {
 /// Returns `true` if a thread is in the subscriber.
 pub(crate) fn is_writing() -> bool {
     IN_SUBSCRIBER.load(Ordering::Relaxed) > 0
+}
+
+/// The `debug` span of a request. A subscriber that panics loses only the span.
+pub(crate) struct GuardedSpan(Option<Span>);
+
+impl GuardedSpan {
+    #[inline]
+    pub(crate) fn may_be_wanted() -> bool {
+        LevelFilter::current() >= Level::DEBUG
+    }
+
+    pub(crate) fn open(verb: &'static str) -> GuardedSpan {
+        let mut span = None;
+        log_guarded(|| {
+            span = Some(tracing::debug_span!(
+                target: HANDLE, "diskeyval", verb, outcome = Empty, revision = Empty
+            ));
+        });
+        GuardedSpan(span)
+    }
+
+    pub(crate) fn record(&self, outcome: &'static str, revision: Option<u64>) {
+        if let Some(span) = &self.0 {
+            log_guarded(|| _ = span.record("outcome", outcome).record("revision", revision));
+        }
+    }
+}
+
+impl Drop for GuardedSpan {
+    fn drop(&mut self) {
+        log_guarded(|| self.0 = None);
+    }
 }
 
 macro_rules! guarded_debug {

@@ -4,6 +4,7 @@
 //! simulations. They spawn no tasks.
 
 mod ack;
+mod calls;
 mod consumer;
 mod every;
 mod limiter;

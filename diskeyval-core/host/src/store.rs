@@ -10,8 +10,6 @@ mod keys;
 
 mod expiry;
 
-mod parts;
-
 mod batches;
 mod transactions;
 
@@ -232,6 +230,13 @@ impl<K> Store<K> {
     /// Returns the same handle as one of another kind.
     fn cast<L>(&self) -> Store<L> {
         Store { handle: self.handle.clone(), owner: self.owner.clone(), kind: PhantomData }
+    }
+
+    /// Returns the handle that a part uses: its keys get no expiry by default.
+    pub(crate) fn for_part(&self) -> Store<()> {
+        let mut store = self.cast();
+        store.handle.expiry = None;
+        store
     }
 
     fn keep(&self) -> KeepAlive {

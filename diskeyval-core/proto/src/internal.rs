@@ -114,7 +114,9 @@ extend!(AnswerExt for Answer {
 
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
-    fn adding_expiring(key: Bytes, by: i64, ttl: Duration) -> Batch { Batch::adding_expiring(key, by, ttl) }
+    fn adding_expiring(key: Bytes, by: i64, ttl: Duration) -> Batch {
+        Batch::adding_expiring(key, by, ttl)
+    }
     fn linked(self, link: ChainLink) -> Batch {
         self.with_placeholder(Placeholder::Predecessor(link))
     }

@@ -282,6 +282,7 @@ const HOST_ORDER: &[&str] = &[
     "ports",
     "adapter",
     "store",
+    "parts",
     "dev",
     "simulation",
 ];

@@ -10,6 +10,7 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Address.host", "where a member is"),
     ("Describe", "only shown in the status, beside the id from the certificate"),
     ("Coded.text", "for people"),
+    ("DateRequest.wrong", "the voters whose dates are wrong: only shown by `health`"),
     ("PreviousGoodbye", "why the sender closes the connection"),
     ("Hello.address", "where the sender is: a hint for dialling"),
     ("Hello.cluster_name", "which cluster is meant"),

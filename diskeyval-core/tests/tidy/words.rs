@@ -40,6 +40,8 @@ const ABSENT: &[Absent] = &[
         but: &[
             "diskeyval-core/proto/src/config/paths.rs",
             "diskeyval-core/proto/src/config/options/variables.rs",
+            // It converts to `SystemTime` and `io::Error`, with the same feature.
+            "diskeyval-core/proto/src/types/with_std.rs",
             // It catches the panics of a subscriber.
             "diskeyval-core/redis/src/log.rs",
         ],

@@ -28,7 +28,7 @@ pub(crate) fn main() -> ExitCode {
 fn all_calls() -> Outcome {
     let cluster = Cluster::dev(3)?;
     let node = cluster.leader(LONG)?.with_timeout(LONG);
-    for part in [keys, typed, locks, watches, state, members] {
+    for part in [keys, typed, locks, watches, state, members, parts] {
         part(&node)?;
     }
     let client = cluster.client()?;
@@ -212,5 +212,36 @@ fn members(node: &Node) -> Outcome {
     assert!(node.promote(&absent).is_err() && node.reconfigure([]).is_err());
     node.submit_change(MemberChange::Remove { node: absent }).wait()?;
     assert_eq!(node.members()?.len(), 3);
+    Ok(())
+}
+
+fn parts(node: &Node) -> Outcome {
+    let limiter = node.limiter("limit/", 2, 1000 * LONG).share(2);
+    assert!(limiter.try_acquire("ada", 1)?.is_granted());
+
+    let (queue, now) = (node.queue("queue/").attempts(2).claim_ttl(LONG), node.cluster_time()?);
+    queue.at(now).push("first")?;
+    assert!(queue.next()?.retry(Duration::ZERO)?);
+    let job = queue.next()?;
+    assert!(job.body() == "first" && job.attempt() == 2 && job.ack([queue.push_op("second")])?);
+    let job = queue.next()?;
+    node.transaction(|tx| job.ack_in(tx).map(|()| queue.push_in(tx, "third")))?;
+    assert_eq!((node.count(queue.jobs())?, node.count(queue.dead())?), (1, 0));
+
+    let mut consumer = node.consumer("events/", "reader")?.trimming();
+    node.append("events/", "one")?;
+    let entries = consumer.next()?;
+    assert!(entries.pairs()[0].1 == "one" && entries.ack([])?);
+    consumer.remove()?;
+
+    let tick = node.every("tick", Duration::from_millis(100)).next()?;
+    assert!(tick.due() <= node.cluster_time()? && tick.ack([])?);
+
+    let semaphore = node.semaphore("semaphore/", 1, LONG);
+    let permit = semaphore.acquire()?;
+    assert!(semaphore.try_acquire()?.is_none() && node.batch(permit.check())?.applied);
+
+    assert_eq!(node.scan_stream(queue.jobs(), Read::Local).count(), 1);
+    assert_eq!(node.delete_range(queue.jobs())?, 1);
     Ok(())
 }

@@ -105,7 +105,22 @@ async fn leader_and_follower(cluster: &Cluster) -> [&Node; 2] {
 async fn drop_calls_of_any_store(store: &AnyStore) {
     let (typed, moment) = (&store.typed_postcard::<u8>(), Duration::from_millis(1));
     let (lease, lock) = (|| store.lease(TTL), || store.lock("l", TTL));
+    let (queue, permits) = (&store.queue("queue/"), &store.semaphore("permits/", 1, TTL));
+    let job = || async { queue.push("job").await.and(queue.next().await).expect("a job") };
+    let entries = || async {
+        store.append("feed/", "v").await?;
+        store.consumer("feed/", "reader").await?.next().await?.ack([]).await
+    };
     dropped! { store:
+        store.cluster_time();
+        store.delete_range(KeyRange::prefix("k"));
+        async { store.scan_stream(KeyRange::all(), Read::Linearizable).next().await };
+        store.limiter("limit/", 1000, TTL).share(2).try_acquire("ada", 1);
+        async { job().await.ack([]).await };
+        async { job().await.retry(moment).await };
+        entries();
+        permits.acquire();
+        permits.try_acquire();
         store.set("k", "v");
         store.set_with("k", "v", TTL);
         store.delete("k");
@@ -307,7 +322,7 @@ fn async_methods(folder: &Path) -> Vec<(String, bool)> {
 #[test]
 fn every_async_method_says_what_dropping_it_does_and_is_called_here() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["src", "../diskeyval-core/host/src/store"];
+    let folders = ["src", "../diskeyval-core/host/src/store", "../diskeyval-core/host/src/parts"];
     let methods = folders.map(|folder| async_methods(&root.join(folder))).concat();
     assert!(methods.len() > 80, "{methods:?}");
     for (name, is_documented) in methods {

@@ -9,7 +9,9 @@ mod dropping;
 mod examples;
 mod local_reads;
 mod no_threads;
+mod parts;
 mod port_checks;
+mod recipes;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
 mod service_calls;
@@ -22,4 +24,5 @@ mod simulated_refusals;
 mod simulated_service;
 mod simulated_stories;
 mod simulated_tokio;
+mod verbs;
 mod yielding;

@@ -37,12 +37,14 @@ pub(crate) fn at_leader(call: impl AsyncFnOnce(Node) -> Result<(), Error> + 'sta
 }
 
 /// Runs a function at a node, and at a remote client.
-fn passes(call: impl AsyncFn(AnyStore) -> Result<(), Error> + Copy + 'static) {
+pub(crate) fn passes(call: impl AsyncFn(AnyStore) -> Result<(), Error> + Copy + 'static) {
     passes_in(async move |_, store| call(store).await);
 }
 
 /// The same for a function that needs the cluster, too.
-fn passes_in(call: impl AsyncFn(Cluster, AnyStore) -> Result<(), Error> + Copy + 'static) {
+pub(crate) fn passes_in(
+    call: impl AsyncFn(Cluster, AnyStore) -> Result<(), Error> + Copy + 'static,
+) {
     let at_leader = run("hostile 1s", |cluster| async move {
         cluster.recovered().await;
         let called = cluster.on_leader({

@@ -9,7 +9,7 @@ use diskeyval_proto::{Batch, Error, Op, Refusal};
 
 use super::Store;
 use super::waiting::wait_out;
-use crate::Transaction;
+use crate::api::handle::Transaction;
 
 /// The time limit of one attempt. While it lasts, the store itself finds out whether a write has
 /// survived an outage.

@@ -3,7 +3,7 @@
 //! 1. Its cursor, `FEED cursors/NAME`, has the digits of the last entry that was acknowledged. An
 //!    acknowledgement checks only the cursor, so no producer can make it fail.
 //! 2. Cursors only advance, so a stale read of them lets a consumer trim too little, never too
-//! much.
+//!    much.
 //! 3. A new name also rewrites the key `FEED cursors`, whose revision each deletion checks.
 
 use std::time::Duration;
@@ -15,7 +15,7 @@ use diskeyval_proto::{Error, Expect, Expiry, KeyRange, Op, Read, Refusal, Scan, 
 use super::ack::{commit, fence_in};
 use super::waiting::{wait_for_change, wait_out};
 use super::{ID_DIGITS, Store, foreign_value, id_of, key_of};
-use crate::Transaction;
+use crate::api::handle::Transaction;
 
 /// The most entries that a consumer gets at once, and that one write trims.
 const MAX_ENTRIES: usize = 100;
@@ -127,7 +127,8 @@ impl Consumer {
         let own = self.store.scan(KeyRange::one(self.cursor.clone()), Read::Local).await?;
         let Some((_, cursor)) = own.pairs.first() else {
             let why = format!(
-                "the consumer \"{}\" was removed: create it anew, and it begins with the oldest entry",
+                "the consumer \"{}\" was removed: create it anew, and it begins with the oldest \
+                 entry",
                 self.cursor.escape_ascii()
             );
             return Err(Refusal::NotApplied { why }.into());

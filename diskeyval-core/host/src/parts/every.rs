@@ -12,7 +12,7 @@ use super::ack::{commit, fence_in};
 use super::reading::Reading;
 use super::waiting::wait_out;
 use super::{Store, checked_millis, number_in};
-use crate::{Fence, Lock, Transaction};
+use crate::api::handle::{Fence, Lock, Transaction};
 
 /// After how long the tick of a process that has died passes on.
 const LOCK_TTL: Duration = Duration::from_secs(10);

@@ -22,7 +22,7 @@ use diskeyval_proto::{Error, Expiry, IntoBytes, KeyRange, Op, Timestamp};
 use super::turns::Turns;
 use super::waiting::wait_out;
 use super::{Store, key_of};
-use crate::{Lease, Transaction};
+use crate::api::handle::{Lease, Transaction};
 pub use job::Job;
 use search::Search;
 

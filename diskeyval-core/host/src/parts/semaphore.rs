@@ -10,7 +10,7 @@ use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan
 
 use super::waiting::{PAUSE, wait_for_change, wait_out};
 use super::{Store, key_of};
-use crate::Lease;
+use crate::api::handle::Lease;
 
 /// Lets a limited number of processes do something at once, in the order of their calls
 /// ([`Store::semaphore`](crate::store::Store::semaphore)).

@@ -6,7 +6,7 @@ use diskeyval_proto::internal::{Mutant, is};
 use diskeyval_proto::{Doubt, Error, KeyRange, Refusal};
 
 use super::Store;
-use crate::Watch;
+use crate::api::watch::Watch;
 
 /// The pause before another attempt. A node may refuse at once, so there has to be one.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);

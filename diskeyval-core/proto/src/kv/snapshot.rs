@@ -338,10 +338,11 @@ pub(crate) struct Decoder {
 
 /// The part of the snapshot that a decoder expects next.
 #[derive(Clone)]
+#[expect(clippy::large_enum_variant, reason = "there is one, and it takes each form in turn")]
 enum Reading {
     Head,
-    Pairs(Box<Partial>),
-    Done(Box<Snapshot>),
+    Pairs(Partial),
+    Done(Snapshot),
 }
 
 /// A state whose head is decoded, and whose pairs are still arriving.
@@ -416,7 +417,7 @@ impl Decoder {
     /// Returns the snapshot if it is complete.
     pub(crate) fn finish(self) -> Result<Snapshot, NotASnapshot> {
         match self.reading {
-            Reading::Done(snapshot) => Ok(*snapshot),
+            Reading::Done(snapshot) => Ok(snapshot),
             Reading::Head | Reading::Pairs(_) => Err(NotASnapshot::Malformed),
         }
     }
@@ -426,7 +427,7 @@ impl Decoder {
         let len = match &mut self.reading {
             Reading::Head => {
                 let Some((len, partial)) = read_head(bytes)? else { return Ok(None) };
-                self.reading = Reading::Pairs(Box::new(partial));
+                self.reading = Reading::Pairs(partial);
                 len
             }
             Reading::Pairs(partial) if partial.pairs_left > 0 => {
@@ -458,7 +459,7 @@ impl Decoder {
         }
         let reading = core::mem::replace(&mut self.reading, Reading::Head);
         if let Reading::Pairs(partial) = reading {
-            self.reading = Reading::Done(Box::new(partial.finish()?));
+            self.reading = Reading::Done(partial.finish()?);
         }
         Ok(Some(size_of::<u128>()))
     }

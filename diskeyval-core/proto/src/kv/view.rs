@@ -14,7 +14,6 @@ use bytes::Bytes;
 use super::Expiries;
 use super::deletions::Deletions;
 use super::map::{Key, Map, Range, Slot};
-use crate::text::escape;
 use crate::types::{
     Error, Found, KeyRange, Lifetime, Position, Refusal, Update, Versioned, counter, state_bytes,
 };
@@ -151,8 +150,8 @@ impl View {
     pub fn counter(&self, key: impl AsRef<[u8]>) -> Result<i64, Error> {
         let key = key.as_ref();
         self.find(key).map_or(Some(0), |found| counter(found.value)).ok_or_else(|| {
-            let why =
-                format!("the key \"{}\" holds no counter (it is no decimal number)", escape(key));
+            let key = key.escape_ascii();
+            let why = format!("the key \"{key}\" holds no counter (it is no decimal number)");
             Refusal::Codec { why }.into()
         })
     }

@@ -9,6 +9,7 @@ mod clients;
 mod level_2;
 mod level_3;
 mod level_4;
+mod level_5;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -358,6 +359,7 @@ fn the_encoding_matches_the_manual() {
         )
         .chain([level_3::SUPERBLOCK, level_3::SEGMENT, level_3::BACKUP].map(stored))
         .chain([level_4::SUPERBLOCK, level_4::SEGMENT, level_4::BACKUP].map(stored))
+        .chain([level_5::SUPERBLOCK, level_5::SEGMENT, level_5::BACKUP].map(stored))
         .flat_map(|text| text.lines().map(ToString::to_string).collect::<Vec<_>>())
         .collect();
     let is_dump = |line: &&str| {

@@ -294,9 +294,9 @@ mod tests {
     #[test]
     fn a_slot_of_a_later_format_is_distinguished_from_a_corrupted_one() {
         let mut slot = names(2).encode(1).to_vec();
-        slot[8] = 5;
+        slot[8] = 6;
         let sum = xxh3_64_with_seed(&slot[..SLOT - 8], 1);
         slot[SLOT - 8..].copy_from_slice(&sum.to_le_bytes());
-        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(5)));
+        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(6)));
     }
 }

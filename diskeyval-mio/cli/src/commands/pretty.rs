@@ -189,8 +189,8 @@ fn status(status: &Value) -> String {
     let is_upgraded = status["level"].as_u64().is_some_and(|level| level < HIGHEST_LEVEL.into())
         && status["leader"].is_string()
         && status["keysIncomplete"] != true;
-    let upgrade = "The cluster can still go back to 0.2.0, so keys do not age through an outage. Once \
-                   all nodes run 0.3.0, run `finish-upgrade`.";
+    let upgrade = "The cluster can still go back to 0.2.0, so keys do not age through an outage. \
+                   Once all nodes run 0.3.0, run `finish-upgrade`.";
     let notes: String = std::iter::once(facts)
         .chain(is_upgraded.then(|| upgrade.into()))
         .chain(secrets(status))

@@ -114,6 +114,19 @@ fn every_key_survives_export_and_import() {
 }
 
 #[test]
+fn an_export_has_dates_and_an_import_leaves_out_what_has_ended() {
+    let store = Store::start();
+    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/export-3.jsonl");
+    let [_, notes] = store.ctl(&["import", golden]);
+    assert!(notes.contains("1 key has expired since the export"), "{notes}");
+    let line: serde_json::Value =
+        serde_json::from_str(&store.ctl(&["export", ""])[0]).expect("one line");
+    let now = store.node.cluster_time().expect("it serves").as_millis();
+    let left = line["expiresAt"].as_u64().expect("a date") - now;
+    assert!(line["key"] == "lasting" && (3_000_000..3_610_000).contains(&left), "{line}");
+}
+
+#[test]
 fn both_formats_of_exports_give_the_same_keys() {
     let store = Store::start();
     let golden = |version: u8| {

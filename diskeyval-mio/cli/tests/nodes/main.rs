@@ -35,6 +35,8 @@ mod names;
 mod offline;
 mod operating;
 mod own_loop;
+#[cfg(unix)]
+mod parts;
 mod paused_readers;
 mod problems;
 mod ranges;

@@ -183,11 +183,6 @@ fn a_batch_succeeds_only_if_it_is_applied() {
         let done = run(&["ctl", "--data", dir.path(), "batch", batch]);
         assert!(done.status.code() == Some(code) && done.stdout.starts_with(b"{"), "{done:?}");
     }
-    let mingled = run(&["ctl", "--data", dir.path(), "batch", r#"[{"append":"u/10","value":""}]"#]);
-    let said = [&mingled.stdout[..], &mingled.stderr].concat();
-    assert!(
-        mingled.status.code() == Some(1)
-            && String::from_utf8_lossy(&said).contains("of another feed"),
-        "{mingled:?}"
-    );
+    let beside = run(&["ctl", "--data", dir.path(), "batch", r#"[{"append":"u/10","value":""}]"#]);
+    assert!(beside.status.success(), "{beside:?}");
 }

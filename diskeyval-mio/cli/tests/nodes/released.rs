@@ -286,14 +286,18 @@ fn an_observer_of_each_release_returns_to_its_cluster() {
 /// An observer of 0.1.4 stores no keys.
 #[test]
 fn the_directory_of_an_observer_of_each_release_has_all_keys() {
-    for release in Release::since("0.1.5") {
+    let check = |release: Release| {
         let ([port], data) = (ports(), release.directory("observer"));
         succeeds(&["recover", "--data", &data, "--accept-data-loss"]);
         let mut node = release.replica(&data, &[port], port);
         assert_eq!(pairs(&mut node), release.pairs("replica"));
         assert_keys_expire(&mut node);
         release.goes_on(&mut node, &data);
-    }
+    };
+    // Each waits for the pause of locks.
+    std::thread::scope(|scope| {
+        Release::since("0.1.5").for_each(|release| drop(scope.spawn(move || check(release))));
+    });
 }
 
 #[test]
@@ -301,7 +305,17 @@ fn the_directory_of_an_observer_of_each_release_has_all_keys() {
 fn the_backup_of_each_release_restores_whole() {
     for release in Release::since("0.1.2") {
         let (backup, data) = (release.file("backup.dkv"), release.dir.file("data"));
-        succeeds(&["restore", "--from", &backup, "--data", &data, "--id", "n1"]);
+        succeeds(&[
+            "restore",
+            "--from",
+            &backup,
+            "--data",
+            &data,
+            "--id",
+            "n1",
+            "--lock-wait",
+            "0",
+        ]);
         let mut expected = release.pairs("member");
         // A restore counts the age of a backup that has a date.
         let header = fs::read(&backup).expect("a file");

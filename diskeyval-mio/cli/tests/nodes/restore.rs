@@ -47,7 +47,8 @@ fn what_cannot_be_restored_is_refused_with_the_reason() {
     let end = bytes.len() - 16;
     named(&bytes[..bytes.len() - 1], [&format!("from byte {end} on"), "the rest is missing"]);
     let mut changed = bytes.clone();
-    changed[end - 1] ^= 1;
+    // The last value, before the byte for its expiry.
+    changed[end - 2] ^= 1;
     named(&changed, [&format!("from byte {end} on"), "the checksum does not match"]);
     changed = bytes.clone();
     changed[8] += 1;

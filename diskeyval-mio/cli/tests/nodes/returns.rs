@@ -229,6 +229,8 @@ fn by_default_a_restored_cluster_serves_keys_and_pauses_locks_through_a_restart(
         node.set("k", "w");
         let tried = cluster.client().with_timeout(PATIENCE).try_lock("job", PATIENCE);
         assert!(tried.expect("it serves").is_none());
+        let semaphore = cluster.client().with_timeout(PATIENCE).semaphore("exports/", 3, PATIENCE);
+        assert!(semaphore.try_acquire().expect("it serves").is_none());
     }
 }
 

@@ -356,7 +356,7 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
     let mut node = durable(&dir, &short);
 
     node.refuses(&format!("undo \"\" {before} {until}"), "try `undo \"p/\" ");
-    let part = node.json(&format!("undo p/ {} {until} --dry-run", before + 3));
+    let part = node.json(&format!("undo p/ {} {until} --dry-run", before + 2));
     assert!(
         count(&part, "deletedBefore") > 0
             && count(&part, "deletedBefore") + count(&part, "restored") == 2999

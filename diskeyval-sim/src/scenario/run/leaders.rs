@@ -28,13 +28,14 @@ pub(super) fn one_is_elected(
     core: &[usize],
     bounds: &Bounds,
 ) -> Result<(), Violation> {
-    let mut within = bounds.wait + bounds.founding;
+    let first = world.now + bounds.wait + bounds.founding;
     for _ in 0..MOST_TERMS + 2 {
+        // The leap of one restarted voter does not end the wait of another.
+        let within = bounds.wait.max(first.since(world.now));
         let term = highest_term(world, core);
         let has_moved =
             |world: &World<'_>| world.leader().is_some() || highest_term(world, core) > term;
         must(world, Rule::V1, within, "the surviving majority holds no election", has_moved)?;
-        within = bounds.wait;
     }
     Ok(())
 }

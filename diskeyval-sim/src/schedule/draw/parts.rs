@@ -8,7 +8,7 @@ use super::{Wishes, programs, ranges};
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::extra::ExtraSetting;
-use crate::schedule::plan::{Action, Plan, Target};
+use crate::schedule::plan::{Action, Plan, Rest, Target};
 use crate::schedule::variants::Discovery;
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
@@ -18,6 +18,10 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         if is_gentle { with_outages(choices) } else { ranges::with_programs(choices, wishes) };
     if Discovery::of(&plan).is_none() && wishes.allow(Fault::WrongDate) && choices.chance(1, 2) {
         programs::add_wrong_date(&mut plan);
+    }
+    // A member that stays away, and may run the release before, keeps the cluster at its level.
+    if plan.steps.iter().any(|step| step.fault() == Some(Fault::OldProgram)) {
+        (plan.setting.rest, plan.setting.habits.all_upgrade) = (Rest::Fine, true);
     }
     // The first call of level 5 raises an upgraded cluster. That has to meet faults, too.
     let after = if choices.chance(2, 3) { 0 } else { choices.below(4_000) };

@@ -2,38 +2,22 @@
 
 use diskeyval_proto::internal::RequestExt;
 use diskeyval_proto::{Answer, Error, Outcome, Request};
-use tracing::field::Empty;
-use tracing::level_filters::LevelFilter;
-use tracing::{Level, Span};
 
-use crate::log::{self, log_guarded};
+use crate::log::GuardedSpan;
 
 /// The span of a request. It is small and empty unless a subscriber wants it.
 #[derive(Default)]
-pub(super) struct CallSpan(Option<Box<Span>>);
+pub(super) struct CallSpan(Option<Box<GuardedSpan>>);
 
 impl CallSpan {
     #[inline]
     pub(super) fn of(request: &Request) -> CallSpan {
-        if LevelFilter::current() >= Level::DEBUG {
-            CallSpan::open(request)
-        } else {
-            CallSpan(None)
-        }
+        if GuardedSpan::may_be_wanted() { CallSpan::open(request) } else { CallSpan(None) }
     }
 
     #[cold]
     fn open(request: &Request) -> CallSpan {
-        let mut span = None;
-        if let Some(verb) = request.verb() {
-            log_guarded(|| {
-                let open = tracing::debug_span!(
-                    target: log::HANDLE, "diskeyval", verb, outcome = Empty, revision = Empty
-                );
-                span = Some(Box::new(open));
-            });
-        }
-        CallSpan(span)
+        CallSpan(request.verb().map(GuardedSpan::open).map(Box::new))
     }
 
     /// Records the answer, and closes the span.
@@ -46,7 +30,7 @@ impl CallSpan {
                 Err(Error::Refused(_)) => ("refused", None),
                 Err(Error::Unknown(_)) => ("unknown", None),
             };
-            log_guarded(move || _ = span.record("outcome", outcome).record("revision", revision));
+            span.record(outcome, revision);
         }
     }
 }

@@ -10,7 +10,7 @@ use diskeyval_proto::{Error, Expect, Op, OpResult, Read, Refusal, Versioned};
 use super::Queue;
 use super::job::{Claim, Job};
 use super::search::Picked;
-use crate::Lease;
+use crate::api::handle::Lease;
 use crate::parts::reading::Reading;
 use crate::parts::{foreign_value, id_of};
 use crate::sync::lock;

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use diskeyval_proto::{Error, Expect, Op};
 
 use super::Queue;
+use crate::api::handle::{Lease, Transaction};
 use crate::parts::ack::{commit, fence_in};
 use crate::parts::key_of;
 use crate::parts::waiting::wait_out;
-use crate::{Lease, Transaction};
 
 /// A job of a [`Queue`], which this worker has claimed. If it is dropped, it is free again at once.
 #[must_use = "the job returns unless it is acknowledged"]

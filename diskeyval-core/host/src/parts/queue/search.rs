@@ -3,8 +3,7 @@
 //! 1. Only a time that the cluster has answered makes a job due.
 //! 2. A worker picks at random among the first free jobs. Their number, the *spread*, doubles after
 //!    a lost claim, and shrinks slowly after a won one. So a single worker keeps the order, and
-//!   many
-//!    rarely collide.
+//!    many rarely collide.
 //! 3. One look serves all clones that have waited for it. Without rivals, it also serves the calls
 //!    of the next moments.
 

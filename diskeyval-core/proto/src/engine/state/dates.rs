@@ -279,6 +279,13 @@ impl Dates {
             || self.duty.as_ref().is_some_and(|duty| duty.written.is_some())
     }
 
+    /// Raises a read index to the entry that has removed the keys which have aged. The read may
+    /// have
+    /// got its index before.
+    pub(in crate::engine) fn after_ageing(&self, index: Index) -> Index {
+        index.max(self.aged_at)
+    }
+
     /// Lets a read wait.
     pub(in crate::engine) fn hold(&mut self, requester: Requester, index: Index) {
         self.held.push((requester, index));
@@ -294,7 +301,7 @@ impl Dates {
     ) -> Option<(Requester, Option<Index>)> {
         let (requester, index) = self.held.last().filter(|_| !self.holds_reads(now, raft))?.clone();
         self.held.pop();
-        Some((requester, raft.is_leader().then_some(index.max(self.aged_at))))
+        Some((requester, raft.is_leader().then(|| self.after_ageing(index))))
     }
 
     /// Describes a machine whose date is wrong, or a time that stands still.

@@ -768,6 +768,7 @@ impl Engine {
             match index {
                 Some(index) if holds_reads => self.state.dates.hold(requester, index),
                 _ => {
+                    let index = index.map(|index| self.state.dates.after_ageing(index));
                     answered |=
                         answer_read(requester, index, &mut self.requests, &mut self.transport)
                 }

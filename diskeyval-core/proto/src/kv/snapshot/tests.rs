@@ -123,8 +123,8 @@ fn every_flipped_bit_is_detected() {
 #[test]
 fn a_later_version_is_reported() {
     let mut bytes = bytes_of(frozen(founded()), 1 << 20);
-    bytes[MAGIC.len()] = 5;
-    assert_eq!(read(&[&bytes]).map(drop), Err(NotASnapshot::Newer(5)));
+    bytes[MAGIC.len()] = 6;
+    assert_eq!(read(&[&bytes]).map(drop), Err(NotASnapshot::Newer(6)));
     assert_eq!(read(&[b"dkv-snip"]).map(drop), Err(NotASnapshot::Malformed));
 }
 

@@ -37,7 +37,8 @@ impl Sent {
                 (&Effect::Add { by, within, expiry: Expiry::Keep }, Effect::Add { .. })
                     if sent.is_independent() =>
                 {
-                    matches!(logged.effect, Effect::Add { by: logged_by, within: bounds, .. } if (logged_by, bounds) == (by, within))
+                    matches!(logged.effect, Effect::Add { by: added, within: bounds, .. }
+                        if (added, bounds) == (by, within))
                         && op.key == logged.key
                 }
                 _ => op == logged,

@@ -13,9 +13,13 @@ use crate::trace::observe::Rule;
 const LIMIT: u64 = 4;
 const WINDOW_MS: u64 = 1000;
 
-/// The number of grants that lie in a window for certain, without a share and with one.
+/// If most dates go back, the time stands still. A counter outlives its window by this much only.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// The number of grants that lie in a window for certain, without a share and with one, and the
+/// real time at which the first was asked for.
 #[derive(Default)]
-pub(super) struct Records([BTreeMap<u64, u64>; 2]);
+pub(super) struct Records([BTreeMap<u64, (u64, Duration)>; 2]);
 
 pub(super) fn open(store: &Store<()>) -> [Limiter; 2] {
     let limiter = |prefix| store.limiter(prefix, LIMIT, Duration::from_millis(WINDOW_MS));
@@ -25,6 +29,7 @@ pub(super) fn open(store: &Store<()>) -> [Limiter; 2] {
 pub(super) async fn call(caller: &mut Caller, limiters: &[Limiter; 2]) -> Result<(), Error> {
     let which = caller.choices.place(2);
     let before = caller.records().time.latest;
+    let asked_at = caller.records().now;
     let Some(allowance) = caller.maybe_drop(limiters[which].try_acquire("ann", 1)).await? else {
         return Ok(());
     };
@@ -39,8 +44,14 @@ pub(super) async fn call(caller: &mut Caller, limiters: &[Limiter; 2]) -> Result
     let has_even_clocks = caller.book.borrow().has_even_clocks;
     let is_bound = which == 0 || (has_even_clocks && caller.records().time.is_steady());
     if before.as_millis() / WINDOW_MS == window && is_bound {
-        *caller.records().limiter.0[which].entry(window).or_default() += 1;
-        if caller.records().limiter.0[which][&window] > LIMIT {
+        let now = caller.records().now;
+        let (granted, first) = *caller.records().limiter.0[which]
+            .entry(window)
+            .and_modify(|(granted, first)| {
+                (*granted, *first) = (*granted + 1, asked_at.min(*first))
+            })
+            .or_insert((1, asked_at));
+        if granted > LIMIT && now < first + GRACE {
             caller.blame(Rule::H27, &format!("gets one of more than {LIMIT} permits of a window"));
         }
     }

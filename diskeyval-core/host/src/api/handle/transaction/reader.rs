@@ -225,7 +225,10 @@ impl Reader {
         if !missing.keys.is_empty() || !missing.ranges.is_empty() {
             let time = state.time;
             state = self.add_keys(handle, state, missing, end).await?;
-            let is_after_keys = |(_, revision): &(Timestamp, u64)| matches!(&state.stored, Stored::Some(fetched) if fetched.valid_from <= *revision);
+            let is_after_keys = |(_, revision): &(Timestamp, u64)| match &state.stored {
+                Stored::Some(fetched) => fetched.valid_from <= *revision,
+                _ => false,
+            };
             state.time = time.filter(is_after_keys);
         }
         if needs_time && state.time.is_none() {

@@ -9,7 +9,7 @@
 //! | `AccessDenied`, `NotFetched`, `ByNode` | Only clients have permissions, fetch keys, and get reasons as text. |
 //! | `Blocked` | The handle gives it for its own thread, so no node sends it. |
 //! | `DiskFull`, `NoRoom` | Only root could give a real node a disk to fill, so `simulated_refusals.rs` of the smol adapter compares them. |
-//! | `NotYet` | Calls for locks wait through it or return `None`, and every supported release has all levels of the log. |
+//! | `NotYet` | Calls for locks wait through it or return `None`, and the tests of upgrades meet it beside the release before. |
 
 use std::time::Duration;
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use diskeyval_proto::{Error, IntoBytes};
 
-use super::Store;
-use crate::parts::{Consumer, Every, Limiter, Queue, Semaphore};
+use super::{Consumer, Every, Limiter, Queue, Semaphore};
+use crate::store::Store;
 
 /// # Limits, queues, consumers and periodic jobs
 ///
@@ -117,11 +117,5 @@ impl<K> Store<K> {
     /// ```
     pub fn semaphore(&self, prefix: impl IntoBytes, limit: u64, ttl: Duration) -> Semaphore {
         Semaphore::new(self.for_part(), prefix.into_bytes(), limit, ttl)
-    }
-
-    fn for_part(&self) -> Store<()> {
-        let mut store = self.cast();
-        store.handle.expiry = None;
-        store
     }
 }
