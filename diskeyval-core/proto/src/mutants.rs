@@ -501,30 +501,29 @@ mutants! {
     LeasesAge, "leases-age", "T1", "Leases age by an outage, as keys do.";
     DateHasNoFloor, "date-has-no-floor", "H26", "The time of the cluster goes back with its calendar.";
     OldDatesAreKept, "old-dates-are-kept", "T1", "A leader counts on from the dates of the voters, although its clock has jumped.";
-    ReadsDoNotWaitForAgeing, "reads-do-not-wait-for-ageing", "T2", "A new leader serves keys that have ended in an outage.";
+    ReadsDoNotWaitForAgeing, "reads-do-not-wait-for-ageing", "H26", "A new leader serves keys that have ended in an outage.";
 
     // The operations of level 5.
     AdditionProlongs, "addition-prolongs", "B1", "An addition with an expiry prolongs a counter that has one.";
     GetBeforeRollback, "get-before-rollback", "B1", "A `get` reports changes that its batch undoes.";
     RangeTakesLocks, "range-takes-locks", "B1", "A range deletion deletes the keys of locks.";
     FeedHasOtherKeys, "feed-has-other-keys", "B1", "A feed has all keys between its entries.";
-    RangeEndIsUnauthorized, "range-end-is-unauthorized", "B1", "A client may delete a range if it may write the first key.";
-    NewGuardAtLevelFour, "new-guard-at-level-four", "U2", "An append passes over other keys before the state has level 5.";
+    RangeEndIsUnauthorized, "range-end-is-unauthorized", "H31", "A client may delete a range if it may write the first key.";
+    NewGuardAtLevelFour, "new-guard-at-level-four", "B1", "An append passes over other keys before the state has level 5.";
     CounterRaisesLevel, "counter-raises-level", "U2", "`add_expiring` raises an upgraded cluster to level 5.";
 
     // The parts.
     ShareOutlivesItsWindow, "share-outlives-its-window", "H27", "A limiter spends spare permits after the end of their window.";
-    TrimmingIgnoresNewName, "trimming-ignores-new-name", "H27", "A consumer trims entries although another one was created meanwhile.";
-    AckIsUnfenced, "ack-is-unfenced", "H27", "An acknowledgement has its effects even if another has the work.";
-    LeaseReusedAfterUnknown, "lease-reused-after-unknown", "H27", "A queue keeps the lease of a claim whose outcome is unknown.";
-    WaitMissesChanges, "wait-misses-changes", "H27", "A part waits for changes from now on, and not from its last look.";
-    JobIsDueByEstimate, "job-is-due-by-estimate", "H27", "A job is due by the clock of its worker.";
+    TrimmingIgnoresNewName, "trimming-ignores-new-name", "H29", "A consumer trims entries although another one was created meanwhile.";
+    AckIsUnfenced, "ack-is-unfenced", "H29", "An acknowledgement has its effects even if another has the work.";
+    LeaseReusedAfterUnknown, "lease-reused-after-unknown", "H28", "A queue keeps the lease of a claim whose outcome is unknown.";
+    WaitMissesChanges, "wait-misses-changes", "H28", "A part waits for changes from now on, and not from its last look.";
+    JobIsDueByEstimate, "job-is-due-by-estimate", "H28", "A job is due by the clock of its worker.";
 
     // Data that comes back from the past.
     FreshVotesAtOnce, "fresh-votes-at-once", "O1", "A restarted voter votes before it has heard the other voters.";
     FreshIgnoresNewerLog, "fresh-ignores-newer-log", "O1", "A restarted voter elects a candidate, although another voter has shown a newer log.";
     FreshWaitsFromItsStart, "fresh-waits-from-its-start", "O1", "A restarted voter counts its wait from its own start, and not from the majority.";
-    CandidateWaitsAfterLeap, "candidate-waits-after-leap", "V1", "A candidate that is refused from a leaped term waits for another whole timer.";
     NoTermLeap, "no-term-leap", "O2", "A restarted voter that has not heard all others votes in the next term.";
     CommitNotStored, "commit-not-stored", "O2", "A restarted node drops entries that it knew to be committed.";
     LateVoterGetsNoTime, "late-voter-gets-no-time", "O1", "The wait of a restarted voter ends although a voter has just connected.";

@@ -378,9 +378,11 @@ pub enum Request {
     /// Changes the key and its neighbours in one batch. Some operations expect what this client
     /// last saw.
     Batch,
-    /// Appends a new value, with the key as the prefix. That needs a level of the log that the
-    /// release before lacks.
+    /// Appends a new value, with the key as the prefix.
     Append,
+    /// The same in a batch that also reads the key. That needs a level of the log that the release
+    /// before lacks.
+    AppendAndGet,
     /// Sets the key to a new value, and lets it expire after a while, or with a lease of the node.
     SetExpiring,
     /// Requests a lease.

@@ -69,6 +69,7 @@ fn with_key_of_batches(ask: &Ask) -> Ask {
         ask.request,
         plan::Request::Batch
             | plan::Request::Append
+            | plan::Request::AppendAndGet
             | plan::Request::Add
             | plan::Request::SetExpiring
     );
@@ -165,6 +166,11 @@ impl Clients {
             }
             plan::Request::Add => return Request::Batch(Op::add(counter(ask.key % 2), 1).into()),
             plan::Request::Append => return Request::Batch(Op::append(key, self.value(0)).into()),
+            plan::Request::AppendAndGet => {
+                return Request::Batch(
+                    [Op::append(key.clone(), self.value(0)), Op::get(key)].into(),
+                );
+            }
             plan::Request::Batch => return Request::Batch(self.batch(ask)),
             plan::Request::SetExpiring => {
                 let set = Op::set(key, self.value(0));

@@ -159,11 +159,13 @@ fn twenty_four_workers_need_little_more_than_two_entries_for_a_job() {
 fn an_idle_worker_and_consumer_neither_read_nor_write() {
     passes_in(async |cluster, store| {
         let (queue, mut consumer) = (store.queue("mail/"), store.consumer("feed/", "c").await?);
+        // A client renews its session.
+        let [renewals, _] = costs_of(&cluster, store.sleep(40 * S)).await;
         let worker = cluster.spawn(async move { queue.next().await.map(|job| job.body().clone()) });
         let reader =
             cluster.spawn(async move { Ok::<_, Error>(consumer.next().await?.pairs().len()) });
         store.sleep(S).await;
-        assert_eq!(costs_of(&cluster, store.sleep(40 * S)).await, [0, 0]);
+        assert_eq!(costs_of(&cluster, store.sleep(40 * S)).await, [renewals, 0]);
         _ = store.batch([store.queue("mail/").push_op("job"), Op::append("feed/", "")]).await?;
         assert_eq!((worker.await, reader.await), (Some(Ok("job".into())), Some(Ok(1))));
         Ok(())

@@ -72,7 +72,8 @@ async fn use_all_recipes(cluster: Cluster) {
         let pairs = view.range(&range);
         pairs.map(|(key, found)| (text(&key[prefix.len()..]), text(&found.value))).collect()
     };
-    let number = |key: &str| usize::try_from(view.counter(key).expect("a number")).expect("a count");
+    let number =
+        |key: &str| usize::try_from(view.counter(key).expect("a number")).expect("a count");
 
     let (seats, marks) = (under("seats/"), under("booked/"));
     assert!(seats.len() <= 10 && seated.iter().all(|user| seats.contains_key(user)));

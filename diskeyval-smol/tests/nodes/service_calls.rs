@@ -20,8 +20,10 @@ pub(crate) fn run<F: Future<Output = ()> + 'static>(
     lines: &str,
     body: impl FnOnce(Cluster) -> F,
 ) -> Outcome {
-    let plan = Plan::parse(&format!("diskeyval schedule 2\nnodes 3\ndelay 500us 1ms\n{lines}\n"))
-        .expect("a schedule");
+    let plan = Plan::parse(&format!(
+        "diskeyval schedule 2\nnodes 3\nnew-cluster\ndelay 500us 1ms\n{lines}\n"
+    ))
+    .expect("a schedule");
     Sim::builder()
         .build()
         .expect("possible")

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::mutate;
+use diskeyval_proto::internal::{Mutant, is, mutate};
 use diskeyval_proto::{Error, IntoBytes, Op, OpResult, Read, Refusal, Timestamp};
 use event_listener::Event;
 
@@ -215,7 +215,10 @@ impl Limiter {
         let known = &mut *lock(&self.known);
         if known.window != window {
             known.window = window;
-            known.subjects.clear();
+            match is(Mutant::ShareOutlivesItsWindow) {
+                true => known.subjects.values_mut().for_each(|subject| subject.used = 0),
+                false => known.subjects.clear(),
+            }
         }
         let has_share = self.share > cost;
         if !has_share && !known.subjects.contains_key(subject) {

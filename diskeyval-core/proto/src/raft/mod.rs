@@ -238,10 +238,6 @@ impl Raft {
                 }
                 None
             }
-            Received::DurableMessage(message) if self.is_refused_after_leap(from, &message) => {
-                self.follow_leap(message.term());
-                None
-            }
             Received::DurableMessage(message) => {
                 self.receive_durable_message(from, incarnation, message)?
             }

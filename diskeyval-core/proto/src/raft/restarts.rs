@@ -1,11 +1,11 @@
 //! How a node that has restarted takes part in elections, until it has caught up with a leader
 //! (`repair/fresh.rs`).
 
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::mutate;
 use crate::raft::common::Common;
-use crate::raft::message::{DurableMessage, VoteRequest};
-use crate::raft::repair::fresh::{MIN_LEAP, Verdict};
-use crate::raft::{Raft, Role, Transition};
+use crate::raft::message::VoteRequest;
+use crate::raft::repair::fresh::Verdict;
+use crate::raft::{Raft, Transition};
 use crate::types::{Configuration, EntryId, Index, NodeId, Term};
 
 impl Common {
@@ -118,23 +118,6 @@ impl Raft {
         if self.common.extra_election_timeouts() == 0 {
             self.common.hasten_election();
         }
-    }
-
-    /// Returns `true` if a member refuses the pre-vote of this node from a term to which it has
-    /// leaped.
-    pub(super) fn is_refused_after_leap(&self, from: &NodeId, message: &DurableMessage) -> bool {
-        matches!(message, DurableMessage::VoteReply { pre: true, granted: false, term }
-            if term.0 >= self.common.term().0.saturating_add(MIN_LEAP))
-            && matches!(self.role, Role::Candidate(_))
-            && self.common.configuration().has_member(from)
-            && !is(Mutant::CandidateWaitsAfterLeap)
-    }
-
-    /// Takes that term, and asks again at once. A leap is no sign of a leader, and this node has
-    /// waited for its whole timer already. It may be the only one that can be elected.
-    pub(super) fn follow_leap(&mut self, term: Term) {
-        self.follow_up(Some(Transition::Follow(term, None)));
-        self.common.hasten_election();
     }
 
     /// Returns `true` if this node needs no vote but its own.

@@ -39,7 +39,7 @@ fn with_outages(choices: &mut Choices<'_>) -> Plan {
     for stop in [6, 24] {
         let at = Duration::from_millis(stop * 1000 + choices.below(2_000));
         for node in 0..nodes {
-            let down = Duration::from_millis(*choices.pick(&[8_000, 8_000, 8_100, 13_000]));
+            let down = Duration::from_millis(*choices.pick(&[8_000, 8_000, 8_100, 13_000, 20_000]));
             plan.steps.push(Action::Crash { node: Target::Node(node).into() }.at(at, down));
         }
     }

@@ -4,6 +4,7 @@ mod consumer;
 mod every;
 mod limiter;
 mod queue;
+mod races;
 mod semaphore;
 mod time;
 mod verbs;
@@ -33,6 +34,9 @@ pub(super) struct Records {
     pub(super) now: Duration,
     /// The only faults are crashes, and all dates are right.
     has_only_outages: bool,
+    first_fault: Duration,
+    /// A sole voter has a wrong date, after which the time may stand still for days.
+    may_stand_still: bool,
     time: time::Records,
     limiter: limiter::Records,
     queue: queue::Records,
@@ -47,7 +51,11 @@ impl Records {
         let mut faults = plan.steps.iter().filter_map(|step| step.fault());
         let has_only_outages = faults.all(|fault| fault == Fault::Crash)
             && plan.setting.core.len() == plan.setting.nodes;
-        Records { has_only_outages, ..Records::default() }
+        let first_fault = plan.steps.iter().find(|step| step.fault().is_some());
+        let first_fault = first_fault.map_or(Duration::ZERO, |step| step.at);
+        let may_stand_still = plan.setting.nodes == 1
+            && plan.steps.iter().any(|step| step.fault() == Some(Fault::WrongDate));
+        Records { has_only_outages, first_fault, may_stand_still, ..Records::default() }
     }
 }
 
@@ -92,6 +100,7 @@ pub(super) fn begin(
     let mut ticks = every::open(&store);
     process.spawn(repeat(caller(), after, 100, async move |it| every::work(it, &mut ticks).await));
     process.spawn(repeat(caller(), after, 1500, semaphore::call));
+    process.spawn(repeat(caller(), after, 300, races::call));
 }
 
 /// Makes a call again and again, with pauses of up to so many milliseconds.

@@ -256,8 +256,9 @@ impl Dates {
     #[inline]
     pub(in crate::engine) fn allows_batch(&self, now: Instant, raft: &Raft) -> bool {
         let is_checked = self.duty.as_ref().is_none_or(|duty| !duty.is_due);
-        mutate!(is_checked, StampBeforeAgeing => true);
-        is_checked && !self.holds_reads(now, raft)
+        let allows = is_checked && !self.holds_reads(now, raft);
+        mutate!(allows, StampBeforeAgeing => true);
+        allows
     }
 
     /// Returns `true` if keys may be there that have ended in an outage. A log that stands still

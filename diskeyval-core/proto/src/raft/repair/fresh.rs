@@ -40,7 +40,7 @@ const MAX_WAIT: Duration = Duration::from_secs(28);
 
 /// The bounds of the leap. The lower one is above the number of elections that a node may have
 /// missed. The distance between them makes it unlikely to hit the term of a forgotten leap.
-pub(in crate::raft) const MIN_LEAP: u64 = 1 << 10;
+const MIN_LEAP: u64 = 1 << 10;
 const MAX_LEAP: u64 = 1 << 16;
 
 /// What a fresh node has heard, and for how long it has waited.

@@ -100,6 +100,9 @@ struct Changes {
     /// The keys that were deleted, even if they were set again, or deleted on condition that they
     /// are absent.
     deleted: Vec<Bytes>,
+    /// What the deleted ranges have taken of their limits.
+    spanned_keys: usize,
+    deleted_bytes: usize,
 }
 
 impl Changes {
@@ -241,14 +244,28 @@ impl StoreModel {
             }
             Effect::Set(_, expiry) | Effect::Expire(expiry) => *expiry,
             Effect::Get | Effect::Now { .. } => return OpResult::Matched,
-            // No run has a range that is too large.
             Effect::DeleteRange { end, feed } => {
-                let deleted = self.existing(changes, |other| {
-                    key <= *other
-                        && end.as_ref().is_none_or(|end| other < end)
-                        && feed.is_none_or(|prefix_len| is_entry(other, prefix_len as usize))
+                let mut deleted = self.existing(changes, |other| {
+                    key <= *other && end.as_ref().is_none_or(|end| other < end)
+                });
+                let too_many =
+                    OpResult::OutOfRange { value: deleted.len().try_into().expect("few") };
+                if changes.spanned_keys + deleted.len() > 4096 {
+                    return too_many;
+                }
+                changes.spanned_keys += deleted.len();
+                deleted.retain(|(other, _)| {
+                    feed.is_none_or(|prefix_len| is_entry(other, prefix_len as usize))
                         && !is_lock_key(other)
                 });
+                let size = |(key, _): &(Bytes, u64)| {
+                    key.len() + self.state_of(changes, key).map_or(0, |(_, value)| value.len())
+                };
+                let bytes = changes.deleted_bytes + deleted.iter().map(size).sum::<usize>();
+                if bytes > 64 << 20 {
+                    return too_many;
+                }
+                changes.deleted_bytes = bytes;
                 let keys = u32::try_from(deleted.len()).expect("few keys");
                 for (key, _) in deleted {
                     expiries.forget(&key);

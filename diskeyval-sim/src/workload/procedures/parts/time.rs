@@ -57,9 +57,14 @@ pub(super) async fn call(caller: &mut Caller) -> Result<(), Error> {
     if ttl < Duration::from_secs(10) {
         caller.records().time.ends.insert(key, end);
     }
-    read(caller).await?;
+    let before = caller.records().time.latest;
+    let time = read(caller).await?;
     caller.cover("parts: the time is read");
     caller.complete("time");
+    if caller.records().may_stand_still && time == before {
+        // Nothing becomes due until an operator resets the time.
+        ["queue", "every"].into_iter().for_each(|program| caller.complete(program));
+    }
     Ok(())
 }
 
