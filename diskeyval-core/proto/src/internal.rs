@@ -221,6 +221,7 @@ extend!(RequestExt for Request {
 extend!(ScanExt for crate::Scan {
     fn is_descending(&self) -> bool { self.reversed }
     fn has_values(&self) -> bool { !self.keys_only }
+    fn is_of_feed(&self) -> bool { self.range.feed_prefix_len().is_some() }
     fn given_limit(&self) -> Option<usize> { self.has_own_limit.then_some(self.limit) }
     fn own_limit(&self) -> Option<usize> {
         (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit)

@@ -484,6 +484,7 @@ impl PendingRequests {
     }
 
     /// Advances the clock. Rejected writes are sent again after the pause.
+    #[inline(always)]
     pub(crate) fn wake(&mut self, now: Instant) {
         self.now = now;
         self.reads.wake(now);

@@ -72,6 +72,7 @@ impl Plan {
     }
 
     /// Returns `true` if clocks keep pace, and the voters with a wrong date are always a minority.
+    /// One jump of one clock is allowed if it is the only fault.
     pub(crate) fn has_right_dates(&self) -> bool {
         let wrong = self.steps.iter().filter(|step| step.fault() == Some(Fault::WrongDate)).count();
         let variants = super::variants::Variants::of(self);
@@ -89,7 +90,10 @@ impl Plan {
         let has_three = self.setting.founders() >= 3
             && variants.discovery.is_none()
             && !self.steps.iter().any(changes_voters);
-        variants.has_dates() && self.has_even_clocks() && (wrong == 0 || (wrong == 1 && has_three))
+        // Beside other faults, a leader is patient, and counts more of a jump than ageing spares.
+        let only_jumps = self.steps.iter().filter_map(Step::fault).eq([Fault::ClockStep]);
+        let keeps_pace = self.has_even_clocks() || (only_jumps && has_three);
+        variants.has_dates() && keeps_pace && (wrong == 0 || (wrong == 1 && has_three))
     }
 
     /// Returns the numbers of the clients outside the cluster.

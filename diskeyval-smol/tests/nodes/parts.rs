@@ -57,6 +57,23 @@ fn a_limiter_grants_its_limit_to_each_subject_in_each_window() {
 }
 
 #[test]
+fn limits_for_two_windows_can_have_one_prefix() {
+    passes(async |store| {
+        until_next(&store, 10 * S).await?;
+        let mut granted = 0;
+        for _ in 0..18 {
+            assert!(store.limiter("api/", 9, S).try_acquire("ada", 1).await?.is_granted());
+            granted += u32::from(
+                store.limiter("api/", 3, 10 * S).try_acquire("ada", 1).await?.is_granted(),
+            );
+            store.sleep(S / 2).await;
+        }
+        assert_eq!(granted, 3);
+        Ok(())
+    });
+}
+
+#[test]
 fn with_shares_of_twenty_a_grant_costs_a_twentieth_of_an_entry() {
     passes_in(async |cluster, store| {
         let limiter = store.limiter("api/", 10_000, 3600 * S).share(20);

@@ -105,12 +105,12 @@ fn a_feed_has_only_its_own_entries() {
         let feed = || KeyRange::feed("orders/");
         let first = store.append("orders/", "first").await?;
         store.append("orders/0b9e4d2a-77c1-4c55-9d10-3f6a1e8b2c47/", "paid").await?;
-        store.set("orders/01J9ZK3Q7M8N4P5R6S7T8V9W0X", "a record").await?;
+        store.set("orders/00J9ZK3Q7M8N4P5R6S7T8V9W0X", "a record").await?;
         store.append("orders/", "second").await?;
         assert_eq!(values(&store, feed()).await?, ["first", "second"]);
         assert_eq!(values(&store, feed().after(first)).await?, ["second"]);
         assert_eq!(store.transaction(|tx| tx.range(feed())).await?.len(), 2);
-        assert_eq!(store.delete_range(feed()).await?, 2);
+        assert_eq!((store.count(feed()).await?, store.delete_range(feed()).await?), (2, 2));
         assert_eq!(values(&store, KeyRange::all()).await?, ["a record", "paid"]);
         Ok(())
     });

@@ -1,6 +1,7 @@
 //! A rate limit with fixed windows.
 //!
-//! 1. Each subject has a counter for each window, `PREFIX WINDOW/SUBJECT`. A permit counts only if
+//! 1. Each subject has a counter for each window, `PREFIX START+LENGTH/SUBJECT`. A permit counts
+//! only if
 //!    the batch that adds it finds the time of the cluster within that window. So no window grants
 //!    more than the limit, whatever the local clock shows.
 //! 2. A counter only grows, so a stale read that says "full" is right.
@@ -250,7 +251,9 @@ impl Limiter {
 
     /// Takes the cost from the counter, and the rest of a share if there is room.
     async fn ask(&self, window: Window, subject: &Bytes, cost: u64) -> Result<Asked, Error> {
-        let key = key_of([&self.prefix, format!("{}/", window.start).as_bytes(), subject]);
+        // With its length, so that limits for a second and for a minute can have one prefix.
+        let name = format!("{}+{}/", window.start, self.window.as_millis());
+        let key = key_of([&self.prefix, name.as_bytes(), subject]);
         let found = self.store.get_with(key.clone(), Read::Local).await?;
         let used = found.map_or(Ok(0), |found| number_in(&key, &found.value))?;
         let taken = self.share.max(cost).min(self.limit.saturating_sub(used));

@@ -102,7 +102,8 @@ impl Queue {
         self.store.append(self.prefix_of_jobs(self.due), body).await.map(drop)
     }
 
-    /// Returns the operation that adds a job with the other changes of a batch.
+    /// Returns the operation that adds a job with the other changes of a batch. Give it no expiry:
+    /// a job stays until it is acknowledged or dead.
     #[must_use = "only a batch adds the job"]
     pub fn push_op(&self, body: impl IntoBytes) -> Op {
         Op::append(self.prefix_of_jobs(self.due), body)

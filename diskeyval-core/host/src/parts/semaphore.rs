@@ -28,8 +28,9 @@ pub struct Semaphore {
 
 /// A permit of a [`Semaphore`]. It is released when it is dropped.
 ///
-/// **A process can lose its permit**, as it can lose a lock. Then its [`lease`](Permit::lease) is
-/// lost, and its [`check`](Permit::check) does not match.
+/// **A process can lose its permit**, as it can lose a lock. Then its
+/// [`check`](Permit::check) does not match. Its [`lease`](Permit::lease) shows that, too, unless
+/// somebody has deleted the key of the permit.
 #[must_use = "the permit is released when it is dropped"]
 #[derive(Debug)]
 pub struct Permit<L = Lease> {

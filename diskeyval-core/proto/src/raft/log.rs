@@ -197,11 +197,15 @@ impl Log {
     }
 
     /// Compacts the entries up to an index, as far as they were taken.
+    #[inline(always)]
     pub(crate) fn release(&mut self, up_to: Index) {
         let up_to = up_to.min(self.taken);
-        if up_to <= self.base.index {
-            return;
+        if up_to > self.base.index {
+            self.release_taken(up_to);
         }
+    }
+
+    fn release_taken(&mut self, up_to: Index) {
         let Some(term) = self.term(up_to) else { return };
         let count = usize::try_from(up_to.0 - self.base.index.0).unwrap_or(usize::MAX);
         let bytes: usize = (0..count).filter_map(|at| self.entries.get(at)).map(Stored::size).sum();

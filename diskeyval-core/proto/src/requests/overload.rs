@@ -154,7 +154,7 @@ impl PendingRequests {
 
     /// Refuses the first writes of the queue while they have waited too long. Call this after all
     /// were sent that could be.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn refuse_late_writes(&mut self) {
         while let Some((seq, first)) = self.first_waiting() {
             let is_late = self.window.waited(first, self.now) > first.deadline.since(self.now);

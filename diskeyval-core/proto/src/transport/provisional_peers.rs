@@ -69,10 +69,15 @@ impl Peer {
 impl Transport {
     /// Sets the members from the last entry of the log, committed or not. The members of the last
     /// applied entry remain peers as well, because the later entry may be truncated.
+    #[inline(always)]
     pub(crate) fn set_latest_members(&mut self, by: EntryId, members: &Membership) {
-        if self.members.latest.as_ref().is_some_and(|(known_by, _)| *known_by == by) {
-            return;
+        if self.members.latest.as_ref().is_none_or(|(known_by, _)| *known_by != by) {
+            self.change_latest_members(by, members);
         }
+    }
+
+    #[cold]
+    fn change_latest_members(&mut self, by: EntryId, members: &Membership) {
         self.idle = None;
         self.hello.configuration = by;
         if let Some(replicas) = &mut self.replicas {

@@ -10,7 +10,7 @@ use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, NodeId, Timer
 
 impl Transport {
     /// Dials peers, sends pings, and closes links that have timed out.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn tick(&mut self) {
         if self.not_ready.is_some() {
             return;

@@ -278,7 +278,7 @@ impl fmt::Display for Refusal {
             Refusal::TooLarge { what: "range", limit, .. } => write!(
                 f,
                 "the range has more than the {limit} keys that a transaction can read: give its \
-                 scan a lower `limit`, or use `count`"
+                 scan a lower `limit`, or call `count` or `delete_range` on the store"
             ),
             Refusal::TooLarge { what: "cost", size, limit } => write!(
                 f,

@@ -76,10 +76,11 @@ impl KeyRange {
 
     /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
     ///
-    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. Scans, watches and
-    /// deletions of this range leave out all other keys, also after [`after`](KeyRange::after) and
-    /// [`before`](KeyRange::before). Counts include those that go on with `00`, and so does a range
-    /// that was serialized.
+    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. Scans, watches,
+    /// deletions and `Store::count` leave out all other keys, also after
+    /// [`after`](KeyRange::after) and [`before`](KeyRange::before). A count within a batch or
+    /// transaction takes no time because it goes by the bounds alone. So it includes keys that go
+    /// on with `00`, and so does a range that was serialized.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;

@@ -35,7 +35,7 @@ pub(super) struct Records {
     /// The only faults are crashes, and all dates are right.
     has_only_outages: bool,
     first_fault: Duration,
-    /// A sole voter has a wrong date, after which the time may stand still for days.
+    /// A sole voter can have a wrong date, after which the time may stand still for days.
     may_stand_still: bool,
     time: time::Records,
     limiter: limiter::Records,
@@ -53,8 +53,9 @@ impl Records {
             && plan.setting.core.len() == plan.setting.nodes;
         let first_fault = plan.steps.iter().find(|step| step.fault().is_some());
         let first_fault = first_fault.map_or(Duration::ZERO, |step| step.at);
-        let may_stand_still = plan.setting.nodes == 1
-            && plan.steps.iter().any(|step| step.fault() == Some(Fault::WrongDate));
+        let is_of_date = |fault| matches!(fault, Fault::WrongDate | Fault::ClockStep);
+        let may_stand_still = (plan.setting.nodes == 1 || plan.setting.reshape.is_some())
+            && plan.steps.iter().filter_map(|step| step.fault()).any(is_of_date);
         Records { has_only_outages, first_fault, may_stand_still, ..Records::default() }
     }
 }

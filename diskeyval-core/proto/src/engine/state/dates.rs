@@ -132,7 +132,7 @@ impl Dates {
     pub(in crate::engine) fn keep(&mut self, node: &mut Parts<'_>, is_urgent: bool) {
         let term = node.raft.is_leader().then(|| node.raft.term());
         if core::mem::replace(&mut self.term, term) != term {
-            self.duty = None;
+            self.duty.take_if(|_| !is(Mutant::OldDatesAreKept));
             let is_new = self.own.is_some() && !node.settings.is_upgraded && is_new(node.raft);
             if term.is_some() && (is_new || node.raft.log().level() >= Level::Five) {
                 self.take_up(node);
@@ -144,6 +144,7 @@ impl Dates {
         }
         let Some(duty) = &mut self.duty else { return };
         if let Some(bounds) = duty.poll.conclude(node) {
+            let bounds = duty.bounds.filter(|_| is(Mutant::OldDatesAreKept)).unwrap_or(bounds);
             self.wrong = duty.poll.wrong_voters(bounds);
             (duty.bounds, duty.is_due) = (Some(bounds), true);
         }
@@ -290,6 +291,11 @@ impl Dates {
     /// Lets a read wait.
     pub(in crate::engine) fn hold(&mut self, requester: Requester, index: Index) {
         self.held.push((requester, index));
+    }
+
+    #[inline(always)]
+    pub(in crate::engine) fn has_held_reads(&self) -> bool {
+        !self.held.is_empty()
     }
 
     /// Returns the reads that have waited, each with its read index. Without one, the read has to

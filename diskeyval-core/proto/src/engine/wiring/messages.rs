@@ -723,13 +723,14 @@ impl Engine {
             let entries = self.raft.entries_of(&message);
             self.transport.send_raft(&to, message, entries);
         }
+        if !self.raft.has_answers() && !self.state.dates.has_held_reads() {
+            return false;
+        }
         let mut answered = false;
         while let Some((requester, index)) = self.state.dates.release(self.now, &self.raft) {
             answered |= answer_read(requester, index, &mut self.requests, &mut self.transport);
         }
-        if !self.raft.has_answers() {
-            return answered;
-        }
+
         let failed_transfers: Vec<(Requester, TransferError)> =
             self.raft.take_failed_transfers().collect();
         for (requester, why) in failed_transfers {

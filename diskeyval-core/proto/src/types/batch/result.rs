@@ -53,7 +53,8 @@ impl BatchResult {
     ///
     /// # Errors
     /// - [`Doubt::NoResult`]: the values of the batch have more than 64 KiB in all, or the answer
-    ///   was repeated after the key had changed. Read the key by another call.
+    ///   was repeated after the key had changed. Read the key by another call. If the batch has
+    ///   had no effect, the error is [`Refusal::NotApplied`].
     /// - [`Refusal::BadBatch`]: the operation at that place is no `get`.
     pub fn got(&self, place: usize) -> Result<Option<Versioned>, Error> {
         let Some(&OpResult::Found { revision }) = self.results.get(place) else {
@@ -65,7 +66,10 @@ impl BatchResult {
             |result: &&OpResult| matches!(result, OpResult::Found { revision: Some(_) });
         let value = self.nth_value(self.results[..place].iter().filter(has_value).count());
         let why = "the value is too large for the answer, or has changed since: read it by `get`";
-        let value = value.ok_or_else(|| Error::Unknown(Doubt::NoResult { why: why.into() }))?;
+        let value = value.ok_or_else(|| match self.applied {
+            true => Error::Unknown(Doubt::NoResult { why: why.into() }),
+            false => Refusal::NotApplied { why: why.into() }.into(),
+        })?;
         Ok(Some(Versioned { value, revision }))
     }
 

@@ -63,7 +63,7 @@ pub(super) async fn call(caller: &mut Caller) -> Result<(), Error> {
     caller.complete("time");
     if caller.records().may_stand_still && time == before {
         // Nothing becomes due until an operator resets the time.
-        ["queue", "every"].into_iter().for_each(|program| caller.complete(program));
+        ["limiter", "queue", "every"].into_iter().for_each(|program| caller.complete(program));
     }
     Ok(())
 }
