@@ -12,7 +12,7 @@ from statistics import median
 
 from launcher import Cluster, Launcher, find_program, free_ports, until
 
-SECONDS, ROUNDS = 3, 3
+SECONDS, ROUNDS = 2, 3
 
 WINDOW = """
 local count = redis.call('INCR', KEYS[1])
@@ -69,7 +69,7 @@ def start_postgres(launcher: Launcher) -> Callable[[], float]:
 
 
 def main(program: str, load: str) -> None:
-    with Cluster(program, ports=()) as one, Cluster(program, ports=()) as three:
+    with Cluster(program, "--voters", 1, ports=()) as one, Cluster(program, ports=()) as three:
         one.listed = 1
         one.start_node(0)
         one.ctl(0, "init")
