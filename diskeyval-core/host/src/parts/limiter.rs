@@ -1,9 +1,8 @@
 //! A rate limit with fixed windows.
 //!
 //! 1. Each subject has a counter for each window, `PREFIX START+LENGTH/SUBJECT`. A permit counts
-//! only if
-//!    the batch that adds it finds the time of the cluster within that window. So no window grants
-//!    more than the limit, whatever the local clock shows.
+//!    only if the batch that adds it finds the time of the cluster within that window. So no window
+//!    grants more than the limit, whatever the local clock shows.
 //! 2. A counter only grows, so a stale read that says "full" is right.
 //! 3. Spare permits of a share lapse before their window can have ended.
 

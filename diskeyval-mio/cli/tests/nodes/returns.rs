@@ -107,20 +107,26 @@ fn a_restore_on_every_member_gives_one_cluster() {
             restore(&cluster, which, &[]);
         }
 
-        // The first one may have ended its short search before the others listened.
-        let [mut first, mut second, mut third] = cluster.start_all();
-        for node in [&mut second, &mut third] {
+        // Whichever is ready first may end its short search before the others answer.
+        let mut nodes = Vec::from_iter(cluster.start_all().into_iter().enumerate());
+        let stays_out = |node: &mut Node| {
+            let health = node.ask("health");
+            health.starts_with("unhealthy: ") && health.contains("empty")
+        };
+        let mut out = Vec::new();
+        until("two nodes stay out", || {
+            out = nodes.iter_mut().map(|(_, node)| stays_out(node)).collect();
+            out.iter().filter(|is_out| **is_out).count() >= 2
+        });
+        let (_, mut first) = nodes.remove(out.iter().position(|is_out| !is_out).unwrap_or(0));
+        for (_, node) in &mut nodes {
             node.error_with("belongs to another cluster");
             node.refuses("set k w", "restored or recovered");
-            let health = node.ask("health");
-            assert!(health.starts_with("unhealthy: ") && health.contains("empty"), "{health}");
         }
 
-        drop((second, third));
-        let _blank = [1, 2].map(|which| {
-            cluster.lose(which);
-            cluster.start(which)
-        });
+        let others = Vec::from_iter(nodes.into_iter().map(|(which, _)| which));
+        others.iter().for_each(|which| cluster.lose(*which));
+        let _blank = Vec::from_iter(others.into_iter().map(|which| cluster.start(which)));
         until("the first serves", || first.ask("get k") == "value v");
     }
 }
