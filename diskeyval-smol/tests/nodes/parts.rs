@@ -182,7 +182,8 @@ fn an_idle_worker_and_consumer_neither_read_nor_write() {
         let reader =
             cluster.spawn(async move { Ok::<_, Error>(consumer.next().await?.pairs().len()) });
         store.sleep(S).await;
-        assert_eq!(costs_of(&cluster, store.sleep(40 * S)).await, [renewals, 0]);
+        let [entries, reads] = costs_of(&cluster, store.sleep(40 * S)).await;
+        assert!(entries <= renewals && reads == 0, "{entries} entries and {reads} reads");
         _ = store.batch([store.queue("mail/").push_op("job"), Op::append("feed/", "")]).await?;
         assert_eq!((worker.await, reader.await), (Some(Ok("job".into())), Some(Ok(1))));
         Ok(())

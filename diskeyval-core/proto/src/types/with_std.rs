@@ -29,7 +29,7 @@ impl From<SystemTime> for Expiry {
     }
 }
 
-/// The error stays inside: [`io::Error::downcast`] returns it.
+/// The error stays inside: `io::Error::downcast` returns it.
 impl From<Error> for io::Error {
     fn from(error: Error) -> io::Error {
         let kind = match &error {

@@ -48,6 +48,10 @@ pub fn a_stream_that_arrives_byte_by_byte_is_read<C: Connections>() {
             raw.tcp.write_all(&[byte]).expect("one byte fits");
             rig.turn();
         }
+        until([&mut rig], "the handshake goes on", |_| {
+            raw.read_some();
+            !raw.session.is_handshaking() || raw.session.wants_write()
+        });
         for _ in 0..20 {
             rig.turn();
             raw.read_some();
