@@ -250,8 +250,14 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
             let listed = &names[..8.max(which + 1)];
             start_replica(Command::new(program), &dir, listed, which, &["--voters", "1"])
         };
-        let mut members: Vec<Node> = (0..8).map(|which| start(of_members, which)).collect();
+        // A cluster that this release has started takes no node of the one before.
+        let mut members: Vec<Node> = (0..8).map(|which| start(&old, which)).collect();
         members[0].set("k", "v");
+        for (which, member) in members.iter_mut().enumerate().filter(|_| of_members == NEW) {
+            until("it serves", || member.ask("get k") == "value v");
+            member.quits();
+            *member = start(NEW, which);
+        }
         until("all are members", || {
             members[0].json("status")["members"].as_array().is_some_and(|all| all.len() == 8)
         });

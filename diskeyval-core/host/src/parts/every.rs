@@ -114,7 +114,8 @@ impl Every {
         let result = self.store.batch([lock.check(), Op::get(self.key.clone()), Op::now()]).await?;
         let time = result.time().unwrap_or_default();
         self.reading = Some(Reading::new(&self.store, time, asked_at));
-        let Some(last) = result.got(1)?.filter(|_| result.applied) else { return Ok(None) };
+        let last = if result.applied { result.got(1)? } else { None };
+        let Some(last) = last else { return Ok(None) };
         let next = next_after(number_in(&self.key, &last.value)?, period);
         if time < next || lock.is_lost() {
             return Ok(None);

@@ -23,10 +23,14 @@ struct Fleet {
 
 impl Fleet {
     fn start() -> Fleet {
+        Fleet::started_by(diskeyval)
+    }
+
+    fn started_by(program: impl Fn() -> Command) -> Fleet {
         let mut fleet =
             Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports::<1>()[0] };
         for wave in [0..3, 3..OBSERVER, OBSERVER..OBSERVER + 1] {
-            wave.clone().for_each(|which| fleet.nodes.push(fleet.replica(diskeyval(), which, &[])));
+            wave.clone().for_each(|which| fleet.nodes.push(fleet.replica(program(), which, &[])));
             fleet.nodes[0].set("kept", "yes");
             wave.for_each(|which| fleet.serves(which));
         }
@@ -230,10 +234,17 @@ fn a_fleet_is_scaled_down_to_one() {
 /// `.ci/release upgrade` names the last release. Otherwise the same program stands in for it.
 #[test]
 fn a_release_is_rolled_back() {
-    let mut fleet = Fleet::start();
+    let released = || {
+        let mut program = env::var_os("DISKEYVAL_RELEASED").map_or_else(diskeyval, Command::new);
+        program.env("DISKEYVAL_BOOTSTRAP", "true");
+        program
+    };
+    // Only a cluster that was upgraded can go back.
+    let mut fleet = Fleet::started_by(released);
+    fleet.roll_out(diskeyval, &[]);
     let mut runbook = runbook("Roll back a release", &fleet.dir);
     runbook.follow();
-    fleet.roll_out(|| env::var_os("DISKEYVAL_RELEASED").map_or_else(diskeyval, Command::new), &[]);
+    fleet.roll_out(released, &[]);
     runbook.follow_all();
     until("three vote", || {
         fleet.nodes.iter_mut().any(|node| node.ask("health").contains("tolerates 1 failure"))

@@ -37,7 +37,9 @@ pub(super) async fn call(caller: &mut Caller) -> Result<(), Error> {
             let guard = Op::check("app/verbs/keys/0", Expect::Absent);
             let result =
                 store.batch([Op::set(key.clone(), value.clone()), guard, Op::get(key)]).await?;
-            if result.got(2)?.is_some_and(|found| found.value == value) != result.applied {
+            // A repeated answer may lack the value.
+            let Ok(found) = result.got(2) else { return Ok(()) };
+            if found.is_some_and(|found| found.value == value) != result.applied {
                 caller.blame(Rule::H31, "gets another value than its batch has left");
             }
         }
