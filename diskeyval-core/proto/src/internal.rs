@@ -170,6 +170,7 @@ extend!(InstantExt for Instant {
 extend!(KeyRangeExt for KeyRange {
     fn from_key(start: Bytes) -> KeyRange { KeyRange::from_key(start) }
     fn bounds(&self) -> KeyRange { self.clone().of_feed(None) }
+    fn marked(self) -> KeyRange { self.marked() }
     fn starting_at(self, key: Bytes) -> KeyRange { self.starting_at(key) }
     fn rest(&self, key: &Bytes, reversed: bool) -> KeyRange { self.rest(key, reversed) }
 });
@@ -180,6 +181,7 @@ extend!(LimitsExt for Limits {
 });
 
 extend!(OpExt for Op {
+    fn lasting(self, why: &'static str) -> Op { self.lasting(why) }
     fn new(key: impl IntoBytes, action: Action) -> Self { Op::new(key, action) }
     fn set_with_any_ttl(key: impl IntoBytes, value: Bytes, ttl: Duration) -> Op {
         Op::new(key, Action::Set(value, Duration::from_millis(millis(ttl)).max(TTLS[0]).into()))
@@ -221,7 +223,6 @@ extend!(RequestExt for Request {
 extend!(ScanExt for crate::Scan {
     fn is_descending(&self) -> bool { self.reversed }
     fn has_values(&self) -> bool { !self.keys_only }
-    fn is_of_feed(&self) -> bool { self.range.feed_prefix_len().is_some() }
     fn given_limit(&self) -> Option<usize> { self.has_own_limit.then_some(self.limit) }
     fn own_limit(&self) -> Option<usize> {
         (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit)

@@ -507,6 +507,7 @@ mutants! {
     AdditionProlongs, "addition-prolongs", "B1", "An addition with an expiry prolongs a counter that has one.";
     GetBeforeRollback, "get-before-rollback", "B1", "A `get` reports changes that its batch undoes.";
     RangeTakesLocks, "range-takes-locks", "B1", "A range deletion deletes the keys of locks.";
+    CountOfFeedHasOtherKeys, "count-of-feed-has-other-keys", "H31", "A count in a batch has all keys between the entries of a feed.";
     FeedHasOtherKeys, "feed-has-other-keys", "B1", "A feed has all keys between its entries.";
     RangeEndIsUnauthorized, "range-end-is-unauthorized", "H31", "A client may delete a range if it may write the first key.";
     NewGuardAtLevelFour, "new-guard-at-level-four", "B1", "An append passes over other keys before the state has level 5.";

@@ -40,6 +40,7 @@ pub use activity::Activity;
 pub use address::Address;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
+pub(crate) use batch::is_appended;
 pub use batch::{
     Action, Batch, BatchResult, ChainLink, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch,
     appended_from, appended_key, prefix_of_appended,

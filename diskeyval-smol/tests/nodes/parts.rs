@@ -4,9 +4,9 @@ use std::assert_matches;
 use std::time::Duration;
 
 use diskeyval_sim::testing::Cluster;
-use diskeyval_smol::{Allowance, AnyStore, Error, KeyRange, Node, Op, Read};
+use diskeyval_smol::{Allowance, AnyStore, Error, Expiry, KeyRange, Node, Op, Read};
 
-use crate::service_calls::{passes, passes_in, run};
+use crate::service_calls::{at_leader, passes, passes_in, run};
 
 const S: Duration = Duration::from_secs(1);
 
@@ -232,6 +232,44 @@ fn trimming_waits_for_each_name_until_it_is_removed() {
         assert!(quick.next().await?.ack([]).await?);
         assert!(store.within(S, quick.next()).await.is_none());
         assert_eq!(store.count(KeyRange::feed("feed/")).await?, 0);
+        Ok(())
+    });
+}
+
+#[test]
+fn imported_entries_are_trimmed_once_all_have_passed_them_and_new_ones_are_not() {
+    passes(async |store| {
+        let digits = |nth: u8| format!("00ff00000000000{nth}0000");
+        for nth in 1..=3 {
+            store.set(format!("feed/{}", digits(nth)), "imported").await?;
+        }
+        store.set("feed/cursors/quick", digits(3)).await?;
+        store.set("feed/cursors/slow", digits(2)).await?;
+        let mut slow = store.consumer("feed/", "slow").await?;
+        let mut quick = store.consumer("feed/", "quick").await?.trimming();
+        assert!(store.within(S, quick.next()).await.is_none());
+        assert_eq!(store.count(KeyRange::feed("feed/")).await?, 1);
+        assert!(slow.next().await?.ack([]).await?);
+        assert!(store.within(S, quick.next()).await.is_none());
+
+        store.append("feed/", "new").await?;
+        assert!(quick.next().await?.ack([]).await?);
+        assert!(store.within(S, quick.next()).await.is_none());
+        assert_eq!(slow.next().await?.pairs()[0].1, "new");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_job_with_an_expiry_is_refused() {
+    let outcome = at_leader(async |node| {
+        node.batch(node.queue("mails/").push_op("hello").expires(S)).await.map(drop).or(Ok(()))
+    });
+    assert!(outcome.to_string().contains("lets a job expire"), "{outcome}");
+    passes(async |store| {
+        let queue = store.queue("mails/");
+        assert!(store.batch(queue.push_op("hello").expires(Expiry::Never)).await?.applied);
+        assert_eq!(store.count(queue.jobs()).await?, 1);
         Ok(())
     });
 }

@@ -110,6 +110,16 @@ fn a_feed_has_only_its_own_entries() {
         assert_eq!(values(&store, feed()).await?, ["first", "second"]);
         assert_eq!(values(&store, feed().after(first)).await?, ["second"]);
         assert_eq!(store.transaction(|tx| tx.range(feed())).await?.len(), 2);
+        assert_eq!(store.transaction(|tx| tx.count(feed())).await?, 2);
+        assert!(store.batch(Op::check_count(feed(), 2..=2)).await?.applied);
+        assert!(!store.batch(Op::check_count(feed(), 3..=3)).await?.applied);
+        let with_own_changes = store.transaction(|tx| {
+            tx.set("orders/00f", "no entry");
+            let count = tx.count(feed())?;
+            tx.delete("orders/00f");
+            Ok::<_, Error>(count)
+        });
+        assert_eq!(with_own_changes.await?, 2);
         assert_eq!((store.count(feed()).await?, store.delete_range(feed()).await?), (2, 2));
         assert_eq!(values(&store, KeyRange::all()).await?, ["a record", "paid"]);
         Ok(())

@@ -54,6 +54,9 @@ struct Others {
     names: Option<u64>,
     /// The last entry that all have passed, if there are any.
     passed: Option<Bytes>,
+    /// One of their cursors is from a cluster with higher revisions. It has passed only entries of
+    /// that cluster.
+    has_imported: bool,
 }
 
 impl Consumer {
@@ -137,8 +140,8 @@ impl Consumer {
         let is_imported = named > cursor.revision;
         let others = if self.trims { Some(self.others().await?) } else { None };
         let has_trimmed = match &others {
-            Some(others) if !is_imported => self.trim(&cursor.value, others).await?,
-            _ => false,
+            Some(others) => self.trim(&cursor.value, is_imported, others).await?,
+            None => false,
         };
         let mut pairs =
             if is_imported { self.skipped_entries(&cursor.value).await? } else { Vec::new() };
@@ -196,24 +199,27 @@ impl Consumer {
         let names = self.store.get_with(self.names(), Read::Local).await?;
         let cursors = KeyRange::prefix(key_of([&self.feed, b"cursors/"]));
         let mut cursors = self.store.scan_stream(cursors, Read::Local);
-        let mut passed: Option<Bytes> = None;
+        let (mut passed, mut has_imported): (Option<Bytes>, bool) = (None, false);
         while let Some((key, Versioned { value, revision })) = cursors.next().await.transpose()? {
             if key != self.cursor {
-                let is_of_this_cluster =
-                    named_revision(&value).is_some_and(|named| named <= revision);
-                let digits = if is_of_this_cluster { value } else { BEGINNING.into() };
+                let named = named_revision(&value);
+                has_imported |= named.is_some_and(|named| named > revision);
+                let digits = if named.is_some() { value } else { BEGINNING.into() };
                 passed = passed.into_iter().chain([digits]).min();
             }
         }
-        Ok(Others { names: names.map(|names| names.revision), passed })
+        Ok(Others { names: names.map(|names| names.revision), passed, has_imported })
     }
 
     /// Deletes entries that this consumer has passed before the others did. Returns `true` if there
     /// were any.
-    async fn trim(&self, cursor: &[u8], others: &Others) -> Result<bool, Error> {
+    async fn trim(&self, cursor: &[u8], is_imported: bool, others: &Others) -> Result<bool, Error> {
         let passed = others.passed.as_deref().map_or(cursor, |passed| passed.min(cursor));
         let scan = Scan::from(self.entries_through(passed)).keys_only().limit(2 * MAX_ENTRIES);
-        let left = self.first_entries(scan).await?;
+        let mut left = self.first_entries(scan).await?;
+        if is_imported || others.has_imported {
+            left.retain(|(key, found)| named_revision(&id_of(key)) > Some(found.revision));
+        }
         if left.is_empty() {
             return Ok(false);
         }
@@ -290,6 +296,7 @@ impl Entries {
     /// Returns the keys of those entries that all other consumers have passed.
     fn passed_by(&self, others: &Others) -> impl Iterator<Item = Bytes> {
         let keys = self.pairs.iter().map(|(key, _)| key.clone());
-        keys.filter(|key| others.passed.as_ref().is_none_or(|passed| id_of(key) <= passed))
+        let is_passed = |key: &Bytes| others.passed.as_ref().is_none_or(|last| id_of(key) <= last);
+        keys.filter(move |key| !others.has_imported && is_passed(key))
     }
 }

@@ -102,7 +102,8 @@ impl Every {
     }
 
     async fn create(&mut self, period: u64) -> Result<(), Error> {
-        let time = self.reading.insert(Reading::take(&self.store).await?).time.as_millis();
+        let reading = Reading::take_as_writer_of(&self.store, self.key.clone()).await?;
+        let time = self.reading.insert(reading).time.as_millis();
         let first = Op::set(self.key.clone(), (time - time % period).to_string());
         self.store.batch(first.only_if(Expect::Absent)).await.map(drop)
     }

@@ -169,7 +169,7 @@ impl Limiter {
         loop {
             let now = self.store.now();
             let Some(reading) = lock(&self.known).reading else {
-                self.read_time().await?;
+                self.read_time(&subject).await?;
                 continue;
             };
             // A guess that is too early wastes only a permit of a window that is over.
@@ -185,7 +185,7 @@ impl Limiter {
             match step {
                 Step::Grant => return Ok(Allowance::Granted),
                 Step::Deny if now.saturating_sub(reading.answered_at) > MAX_READING_AGE => {
-                    self.read_time().await?
+                    self.read_time(&subject).await?
                 }
                 Step::Deny => return Ok(Allowance::Denied { retry_after: window.end.since(time) }),
                 Step::Wait(refill) => refill.wait().await?,
@@ -204,10 +204,17 @@ impl Limiter {
         }
     }
 
-    async fn read_time(&self) -> Result<(), Error> {
-        let reading = Reading::take(&self.store).await?;
+    async fn read_time(&self, subject: &Bytes) -> Result<(), Error> {
+        // The window of 1970 has no counter.
+        let reading = Reading::take_as_writer_of(&self.store, self.key(0, subject)).await?;
         lock(&self.known).reading = Some(reading);
         Ok(())
+    }
+
+    fn key(&self, start: u64, subject: &Bytes) -> Bytes {
+        // With its length, so that limits for a second and for a minute can have one prefix.
+        let name = format!("{start}+{}/", self.window.as_millis());
+        key_of([&self.prefix, name.as_bytes(), subject])
     }
 
     /// Decides by what this process knows.
@@ -250,9 +257,7 @@ impl Limiter {
 
     /// Takes the cost from the counter, and the rest of a share if there is room.
     async fn ask(&self, window: Window, subject: &Bytes, cost: u64) -> Result<Asked, Error> {
-        // With its length, so that limits for a second and for a minute can have one prefix.
-        let name = format!("{}+{}/", window.start, self.window.as_millis());
-        let key = key_of([&self.prefix, name.as_bytes(), subject]);
+        let key = self.key(window.start, subject);
         let found = self.store.get_with(key.clone(), Read::Local).await?;
         let used = found.map_or(Ok(0), |found| number_in(&key, &found.value))?;
         let taken = self.share.max(cost).min(self.limit.saturating_sub(used));

@@ -17,6 +17,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use diskeyval_proto::internal::OpExt;
 use diskeyval_proto::{Error, Expiry, IntoBytes, KeyRange, Op, Timestamp};
 
 use super::turns::Turns;
@@ -102,11 +103,14 @@ impl Queue {
         self.store.append(self.prefix_of_jobs(self.due), body).await.map(drop)
     }
 
-    /// Returns the operation that adds a job with the other changes of a batch. Give it no expiry:
-    /// a job stays until it is acknowledged or dead.
+    /// Returns the operation that adds a job with the other changes of a batch. With an expiry, the
+    /// batch is refused: a job stays until it is acknowledged or dead.
     #[must_use = "only a batch adds the job"]
     pub fn push_op(&self, body: impl IntoBytes) -> Op {
-        Op::append(self.prefix_of_jobs(self.due), body)
+        Op::append(self.prefix_of_jobs(self.due), body).lasting(
+            "lets a job expire: put the deadline into its body, and let the worker acknowledge a \
+             late job without its effects",
+        )
     }
 
     /// Adds a job with the commit of a transaction.

@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Error, Timestamp};
+use bytes::Bytes;
+use diskeyval_proto::{Error, Expect, Op, Timestamp};
 
 use super::Store;
 use super::waiting::PAUSE;
@@ -24,6 +25,14 @@ impl Reading {
     pub(super) async fn take(store: &Store) -> Result<Reading, Error> {
         let asked_at = store.now();
         Ok(Reading::new(store, store.cluster_time().await?, asked_at))
+    }
+
+    /// Asks the cluster, and is refused unless this process may write the key. The first reading
+    /// finishes an upgrade, which a part that cannot work must not do. The key stays as it is.
+    pub(super) async fn take_as_writer_of(store: &Store, key: Bytes) -> Result<Reading, Error> {
+        let asked_at = store.now();
+        let result = store.batch([Op::now(), Op::delete(key).only_if(Expect::Absent)]).await?;
+        Ok(Reading::new(store, result.time().unwrap_or_default(), asked_at))
     }
 
     /// Wraps a time that has arrived just now.

@@ -191,7 +191,10 @@ impl What {
             }
         };
         let feed = scan.range.feed_prefix_len().filter(|_| release == Release::Present);
-        let (scan, read) = (part(scan), read.into());
+        // A node of 0.2.0 knows only the bounds of a feed, so its entries are counted here.
+        let lists = scan.count_only && scan.range.feed_prefix_len() != feed;
+        let (mut scan, read) = (part(scan), read.into());
+        (scan.count_only, scan.keys_only) = (scan.count_only && !lists, scan.keys_only || lists);
         match (next, feed) {
             (Some(page), _) => page.number_on(connection).map(ClientQuestion::NextPage),
             (None, Some(prefix_len)) => Some(ClientQuestion::ScanOfFeed { scan, read, prefix_len }),
@@ -337,9 +340,11 @@ fn page(scan: &Scan, reply: ClientReply, connection: Connection) -> Option<Page>
     let mut pairs: Vec<(Bytes, Versioned)> = pairs.collect();
     let last = pairs.last().map(|(key, _)| key);
     let next = next.map(|number| scan.continued(last, connection.page(number)));
+    let has_counted = scan.count_only && pairs.is_empty();
     // A node of 0.2.0 knows only the bounds of a feed.
     pairs.retain(|(key, _)| scan.range.selects(key));
-    let count = if scan.count_only { count } else { pairs.len() as u64 };
+    let count = if has_counted { count } else { pairs.len() as u64 };
+    pairs.retain(|_| !scan.count_only);
     Some(Page { revision, pairs, count, next })
 }
 

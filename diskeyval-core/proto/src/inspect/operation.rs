@@ -6,7 +6,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::types::{
-    Action, Batch, Condition, Expect, Expiry, LeaseAction, LeaseId, prefix_of_appended,
+    Action, Batch, Condition, Expect, Expiry, KeyRange, LeaseAction, LeaseId, prefix_of_appended,
 };
 
 /// An operation of a batch.
@@ -54,6 +54,8 @@ pub enum Effect {
         end: Option<Bytes>,
         /// The bounds of the number, which are included.
         within: (u64, u64),
+        /// The length of the prefix, if the range is a part of a feed.
+        feed: Option<u32>,
     },
     /// It sets a new key to this value, and lets it expire. The key of the operation is the prefix
     /// of the new one.
@@ -145,7 +147,7 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
         key: if let Action::Append(..) = op.action {
             op.key.slice_ref(prefix_of_appended(&op.key))
         } else {
-            op.key
+            op.key.clone()
         },
         effect: match op.action {
             Action::Check => Effect::Check,
@@ -156,7 +158,10 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
             Action::Lease(LeaseAction::Grant(ttl)) => Effect::Grant(ttl),
             Action::Lease(LeaseAction::Renew(lease)) => Effect::Renew(lease),
             Action::Lease(LeaseAction::Revoke(lease)) => Effect::Revoke(lease),
-            Action::CheckCount { end, within } => Effect::CheckCount { end, within },
+            Action::CheckCount { end, within } => {
+                let feed = KeyRange::new(op.key.clone(), end.clone()).mark();
+                Effect::CheckCount { end, within, feed }
+            }
             Action::Append(value, expiry) => Effect::Append(value, expiry),
             Action::Delete => Effect::Delete,
             Action::Add { by, within, expiry } => {

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::Machine;
+use super::view::count_range;
 use crate::types::{Found, Lookup, Lookups, RangeLookup, RangeQuery, Refusal, Versioned};
 
 /// The size of its values at which an answer takes no further value.
@@ -54,7 +55,7 @@ impl Machine {
                     || Lookup::Found(Versioned { value: Bytes::new(), revision: found.revision });
                 pairs.push((key, if *keys_only { without_value() } else { with_value(found) }));
             }
-            ranges.push(RangeLookup { count: self.map().count(range.start(), end) as u64, pairs });
+            ranges.push(RangeLookup { count: count_range(self.map(), self.level(), range) as u64, pairs });
         }
         Ok(Lookups { revision: self.applied().0, keys, ranges })
     }

@@ -611,7 +611,8 @@ impl Machine {
         let map = self.map.clone();
         let expiries = self.expiries.clone();
         let deletions = self.deletions.clone();
-        View { map, position, expiries, deletions, time, usage, lent: Default::default() }
+        let level = self.level;
+        View { map, position, expiries, deletions, time, level, usage, lent: Default::default() }
     }
 
     /// Returns the hash of the whole state.

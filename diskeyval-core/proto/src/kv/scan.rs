@@ -12,9 +12,6 @@ use crate::types::{ClientKey, Error, IntoBytes, KeyRange, Refusal, Versioned};
 /// The maximum number of pairs of one page.
 pub const MAX_PAIRS: usize = 1000;
 
-/// The maximum number of keys that one page counts for a client.
-const MAX_COUNTED: usize = 1 << 16;
-
 /// The size at which a page ends, in bytes of keys and values.
 const MAX_BYTES: usize = 1 << 20;
 
@@ -202,20 +199,6 @@ impl Scan {
 }
 
 impl View {
-    /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a
-    /// page counts at most [`MAX_COUNTED`], as many as an engine has time for.
-    pub(crate) fn scan_bounded(&self, scan: &Scan) -> Page {
-        if !scan.count_only {
-            return self.scan(scan);
-        }
-        let view = scan.view().unwrap_or(self);
-        let count = view.count(&scan.range).min(MAX_COUNTED) as u64;
-        let rest = view.nth(&scan.range, MAX_COUNTED - 1).map(|last| scan.range.rest(&last, false));
-        let next =
-            rest.map(|range| Scan { range, state: State::Previous(view.clone()), ..scan.clone() });
-        Page { revision: view.revision(), pairs: Vec::new(), count, next }
-    }
-
     /// Returns one page of a scan. A scan that is the [`next`](Page::next) of a page continues with
     /// the state of that page, not with this one.
     pub fn scan(&self, scan: &Scan) -> Page {

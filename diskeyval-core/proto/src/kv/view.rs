@@ -14,8 +14,10 @@ use bytes::Bytes;
 use super::Expiries;
 use super::deletions::Deletions;
 use super::map::{Key, Map, Range, Slot};
+use crate::mutants::mutate;
 use crate::types::{
-    Error, Found, KeyRange, Lifetime, Position, Refusal, Update, Versioned, counter, state_bytes,
+    Error, Found, KeyRange, Level, Lifetime, Position, Refusal, Update, Versioned, counter,
+    state_bytes,
 };
 use lent::Lent;
 
@@ -35,6 +37,7 @@ pub struct View {
     pub(super) deletions: Deletions,
     /// The replicated time (see `expiries.rs`) at which the view was created, in milliseconds.
     pub(super) time: u64,
+    pub(super) level: Level,
     pub(crate) usage: Usage,
     pub(super) lent: Lent,
 }
@@ -77,6 +80,7 @@ impl View {
             expiries: Arc::default(),
             deletions,
             time: 0,
+            level: Level::Five,
             usage: Usage::default(),
             lent: Lent::default(),
         }
@@ -218,7 +222,7 @@ impl View {
 
     /// Returns the number of keys in a range. The time does not depend on that number.
     pub(crate) fn count(&self, range: &KeyRange) -> usize {
-        self.map.count(range.start(), range.end().map(|end| &end[..]))
+        count_range(&self.map, self.level, range)
     }
 
     /// Returns the number of keys in a range that expire, like [`count`](View::count).
@@ -300,6 +304,18 @@ impl View {
     /// [`for_each`](View::for_each) is several times quicker.
     pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Versioned)> {
         self.map.iter().map(|pair| self.lent.lend(pair))
+    }
+}
+
+/// Returns the number of keys in a range, in a state of this level.
+pub(super) fn count_range(map: &Map, level: Level, range: &KeyRange) -> usize {
+    let (start, end) = (range.start(), range.end().map(|end| &end[..]));
+    let knows_marks = level >= Level::Five;
+    mutate!(knows_marks, CountOfFeedHasOtherKeys => false);
+    let feed = range.mark().map_or(range.feed_prefix_len(), |feed| knows_marks.then_some(feed));
+    match feed {
+        Some(prefix_len) => map.count_entries(start, end, prefix_len),
+        None => map.count(start, end),
     }
 }
 

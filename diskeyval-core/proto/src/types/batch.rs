@@ -21,7 +21,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::{Expect, Expiry, Found, IntoBytes, KeyRange, LeaseId, Level, is_in_queue};
-pub(in crate::types) use append::is_appended;
+pub(crate) use append::is_appended;
 pub use append::{appended_from, appended_key, prefix_of_appended};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
@@ -70,6 +70,8 @@ pub struct Op {
     pub(crate) action: Action,
     pub(crate) condition: Option<Condition>,
     mistake: Option<&'static str>,
+    /// Why the operation takes no expiry, although its action would.
+    why_lasting: Option<&'static str>,
 }
 
 /// What an operation does to its key.
@@ -193,7 +195,7 @@ impl Condition {
 impl Op {
     /// Creates an operation without checking it. The store takes any time to live.
     pub(crate) fn new(key: impl IntoBytes, action: Action) -> Op {
-        Op { key: key.into_bytes(), action, condition: None, mistake: None }
+        Op { key: key.into_bytes(), action, condition: None, mistake: None, why_lasting: None }
     }
 
     /// Checks that a key is as expected, and changes nothing. If it is not, the rest of the batch
@@ -228,6 +230,7 @@ impl Op {
         } else {
             None
         };
+        let range = range.marked();
         let action = Action::CheckCount { end: range.end().cloned(), within: within.into_inner() };
         Op { mistake, ..Op::new(range.start().clone(), action) }
     }
@@ -375,6 +378,9 @@ impl Op {
     #[doc(alias = "ttl")]
     pub fn expires(self, expiry: impl Into<Expiry>) -> Op {
         match (&self.action, expiry.into()) {
+            (_, expiry) if self.why_lasting.is_some() && expiry.is_end() => {
+                Op { mistake: self.why_lasting, ..self }
+            }
             (Action::Add { .. }, Expiry::Never) => self.with_expiry(Expiry::Keep),
             (Action::Set(..) | Action::Append(..) | Action::Add { .. }, expiry) => {
                 self.with_expiry(expiry)
@@ -384,6 +390,11 @@ impl Op {
                 Op { mistake: Some(mistake), ..self }
             }
         }
+    }
+
+    /// Makes an expiry a mistake, with this text.
+    pub(crate) fn lasting(self, why: &'static str) -> Op {
+        Op { why_lasting: Some(why), ..self }
     }
 
     fn with_expiry(mut self, expiry: Expiry) -> Op {

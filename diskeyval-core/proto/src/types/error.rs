@@ -313,7 +313,10 @@ impl fmt::Display for Refusal {
             Refusal::NotYet { why } => write!(f, "this cluster takes no such request yet: {why}"),
             Refusal::BadBatch { why } | Refusal::NotApplied { why } => f.write_str(why),
             Refusal::BadTtl { given } => {
-                write!(f, "a time to live of {given:?} is not possible: use 10 ms to 10 years")
+                write!(
+                    f,
+                    "a time to live, window or period of {given:?} is not possible: use 10 ms to 10 years"
+                )
             }
             Refusal::LeaseEnded => f.write_str("the lease has ended: ask for a new one"),
             Refusal::LeaseFull => f.write_str(

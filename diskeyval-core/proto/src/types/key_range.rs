@@ -9,6 +9,10 @@ use super::IntoBytes;
 use super::batch::is_appended;
 use crate::mutants::mutate;
 
+/// Stands in the lower bound of a [`marked`](KeyRange::marked) range, before the length of the
+/// feed's prefix. No entry has a zero byte after its prefix.
+const FEED_MARK: &[u8] = b"\0\0feed\0";
+
 /// A range of keys, in the order of their bytes.
 ///
 /// ```
@@ -76,11 +80,9 @@ impl KeyRange {
 
     /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
     ///
-    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. Scans, watches,
-    /// deletions and `Store::count` leave out all other keys, also after
-    /// [`after`](KeyRange::after) and [`before`](KeyRange::before). A count within a batch or
-    /// transaction takes no time because it goes by the bounds alone. So it includes keys that go
-    /// on with `00`, and so does a range that was serialized.
+    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. All other keys are left
+    /// out, also after [`after`](KeyRange::after) and [`before`](KeyRange::before). A range that
+    /// was serialized has only its bounds.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -149,6 +151,28 @@ impl KeyRange {
     /// Returns the length of the prefix, if this is a part of a feed.
     pub(crate) fn feed_prefix_len(&self) -> Option<u32> {
         self.feed
+    }
+
+    /// Returns the range as a count in a batch names it: that of a feed says so in its lower bound,
+    /// which thereby passes no entry.
+    ///
+    /// Programs of 0.2.0 make this call, so it must not raise the level. Below level 5, all keys
+    /// within the bounds count.
+    pub(crate) fn marked(self) -> KeyRange {
+        let Some(prefix_len) = self.feed.filter(|_| self.mark().is_none()) else { return self };
+        let start = Bytes::from([&self.start, FEED_MARK, &prefix_len.to_be_bytes()].concat());
+        match &self.end {
+            Some(end) if *end <= start => KeyRange { end: Some(self.start.clone()), ..self },
+            _ => KeyRange { start, ..self },
+        }
+    }
+
+    /// Returns the length of the feed's prefix, if the range is [`marked`](KeyRange::marked).
+    pub(crate) fn mark(&self) -> Option<u32> {
+        let (start, prefix_len) = self.start.split_last_chunk()?;
+        let prefix_len = u32::from_be_bytes(*prefix_len);
+        let prefix = start.strip_suffix(FEED_MARK)?.get(..prefix_len as usize)?;
+        self.is_within(&KeyRange::feed(self.start.slice_ref(prefix))).then_some(prefix_len)
     }
 
     /// Returns `true` if a key within the bounds belongs to the range.
@@ -234,6 +258,23 @@ mod tests {
         for other in ["f/00000000000000020000/note", "f/00ab", "f/0000000000000002000A"] {
             assert!(!feed.contains(other.as_bytes()), "{other}");
         }
+    }
+
+    #[test]
+    fn a_mark_names_the_feed_and_passes_no_entry() {
+        let entries = ["f/00000000000000000000", "f/00000000000000000001"];
+        let feed = KeyRange::feed("f/");
+        for range in [feed.clone(), feed.clone().after(entries[0]), feed.clone().before(entries[1])]
+        {
+            let marked = range.clone().marked();
+            assert_eq!((range.mark(), marked.mark()), (None, Some(2)));
+            assert_eq!(marked.clone().marked(), marked);
+            for entry in entries.map(str::as_bytes) {
+                assert_eq!(marked.contains(entry), range.contains(entry));
+            }
+        }
+        assert!(!feed.after("g").marked().is_reversed());
+        assert_eq!(KeyRange::prefix("f/00").marked(), KeyRange::prefix("f/00"));
     }
 
     #[test]

@@ -64,17 +64,7 @@ impl Handle {
 
     /// Returns the number of keys in a range.
     pub async fn count(&self, range: KeyRange) -> Result<u64, Error> {
-        let scan = Scan::from(range);
-        if !diskeyval_proto::internal::ScanExt::is_of_feed(&scan) {
-            return Ok(self.scan(scan.count_only(), Read::Linearizable).await?.count);
-        }
-        // Only a look at each key tells the entries from other keys between them.
-        let (mut count, mut next) = (0, Some(scan.keys_only()));
-        while let Some(scan) = next {
-            let page = self.scan(scan, Read::Linearizable).await?;
-            (count, next) = (count + page.pairs.len() as u64, page.next);
-        }
-        Ok(count)
+        Ok(self.scan(Scan::from(range).count_only(), Read::Linearizable).await?.count)
     }
 
     /// Returns the number of keys.

@@ -257,7 +257,7 @@ impl Engine {
                 Answer::LookedUp(state.kv.look_up(&keys, &ranges).map_err(Error::from))
             }
             Wanted::View => Answer::Viewed(Ok(self.local_view())),
-            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_bounded(&scan)))),
+            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan(&scan)))),
             Wanted::Backup => {
                 let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());
                 Answer::Backup(

@@ -10,6 +10,7 @@ use super::{Applied, Decision, Machine, copy_pair, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
+use crate::kv::view::count_range;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, KeyRange,
@@ -273,7 +274,8 @@ impl Machine {
                 return first.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual: first });
             }
             Action::CheckCount { end, within: (least, most) } => {
-                let count = self.map.count(key, end.as_deref()) as u64;
+                let range = KeyRange::new(key.clone(), end.clone());
+                let count = count_range(&self.map, self.level, &range) as u64;
                 if (*least..=*most).contains(&count) {
                     return OpResult::Matched;
                 }

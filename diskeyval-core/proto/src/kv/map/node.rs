@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::counts::EntryCount;
 use super::leaf::Leaf;
 use super::separators::{Separator, Separators, separator};
 use super::{Pair, Slot, Value};
@@ -15,6 +16,7 @@ pub(super) struct Node<V, const LEAF: usize, const INNER: usize> {
     pub(super) len: usize,
     /// The earliest [`Value::time`] below the node, or `u64::MAX`.
     pub(super) earliest: u64,
+    pub(super) entries: EntryCount,
 }
 
 #[derive(Clone, Hash)]
@@ -63,7 +65,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
     }
 
     fn new(len: usize, kind: Kind<V, LEAF, INNER>) -> Self {
-        Node { len, earliest: kind.earliest(), kind }
+        Node { len, earliest: kind.earliest(), entries: EntryCount::default(), kind }
     }
 
     /// Returns the leaf in which the key is or belongs.
@@ -111,6 +113,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
         time: Option<u64>,
     ) -> Option<Split<V, LEAF, INNER>> {
         self.len += usize::from(previous.is_none());
+        self.entries = EntryCount::default();
         match &mut self.kind {
             Kind::Leaf(leaf) if self.len == LEAF => {
                 let (left, split) =
@@ -176,6 +179,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Node<V, LEAF, INNER> {
             }
         };
         self.len -= 1;
+        self.entries = EntryCount::default();
         self.update_earliest(removed.0.time(), None);
         Some(removed)
     }

@@ -465,3 +465,36 @@ fn copied_leaves_have_new_memory() {
     );
     assert!(map.pairs().eq(frozen.pairs()));
 }
+
+proptest! {
+    #[test]
+    fn entries_of_a_feed_are_counted_after_each_change_also_in_a_clone(
+        changes in prop::collection::vec((0..300_u64, 0..4_usize, any::<bool>()), 0..400),
+        bounds in (0..300_u64, 0..300_u64),
+    ) {
+        let key = |revision, kind: usize| {
+            let entry = crate::types::appended_key(b"f/", revision, 0);
+            let forms = [&entry[..], &entry, &[&entry[..], b"0"].concat(), &entry[..21]];
+            Bytes::copy_from_slice(forms[kind])
+        };
+        let (lower, upper) = (key(bounds.0, 0), key(bounds.1, 0));
+        let (mut map, mut earlier) = (Small::default(), Small::default());
+        for (nth, (revision, kind, is_set)) in changes.into_iter().enumerate() {
+            match is_set || nth < 150 {
+                true => map.put(key(revision, kind), value(revision)),
+                false => map.remove(&key(revision, kind)),
+            };
+            if nth % 50 == 0 {
+                earlier = map.clone();
+            }
+            let prefix_len = if nth % 7 == 0 { 3 } else { 2 };
+            for map in [&map, &earlier] {
+                let entries = map.pairs().filter(|(key, _)| key.len() == prefix_len as usize + 20);
+                let entries: Vec<Bytes> = entries.map(|(key, _)| key).collect();
+                let within = entries.iter().filter(|key| (&lower..&upper).contains(key)).count();
+                prop_assert_eq!(map.count_entries(b"", None, prefix_len), entries.len());
+                prop_assert_eq!(map.count_entries(&lower, Some(&upper), prefix_len), within);
+            }
+        }
+    }
+}

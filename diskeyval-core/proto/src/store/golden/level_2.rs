@@ -68,26 +68,34 @@ pub(super) fn state(log: impl IntoIterator<Item = Payload>) -> Snapshot {
     }
 }
 
+/// Checks that a log is still written as these stored files, and read from them.
+pub(super) fn check_directory(superblock: &str, segment: &str, log: impl Into<Vec<Payload>>) {
+    let log = log.into();
+    let (files, mut folder) = (written(log.clone()).files, Folder::default());
+    for (file, name) in [(FileName::Superblock, superblock), (FileName::Segment(1), segment)] {
+        check_stored(name, &files[&file]);
+        folder.files.insert(file, undump(&stored(name)));
+    }
+    let entries = log.into_iter().map(|payload| Entry::new(Term(1), payload).bytes);
+    assert_eq!(recall(&mut folder).0.entries, Vec::from_iter(entries));
+}
+
+/// Checks that the state after a log is still written as this stored backup, and reads that.
+pub(super) fn checked_backup(name: &str, log: impl Into<Vec<Payload>>) -> crate::Backup {
+    check_stored(name, &backup_of(state(log.into())));
+    let mut reader = BackupReader::default();
+    reader.push(&undump(&stored(name))).expect("a part of a backup");
+    reader.finish().expect("a whole backup")
+}
+
 #[test]
 fn a_directory_with_a_batch_is_still_written_and_read() {
-    let folder = written(log());
-    check_stored(SUPERBLOCK, &folder.files[&FileName::Superblock]);
-    check_stored(SEGMENT, &folder.files[&FileName::Segment(1)]);
-
-    let mut folder = Folder::default();
-    folder.files.insert(FileName::Superblock, undump(&stored(SUPERBLOCK)));
-    folder.files.insert(FileName::Segment(1), undump(&stored(SEGMENT)));
-    let (recalled, _) = recall(&mut folder);
-    let entries: Vec<Bytes> = log().map(|payload| Entry::new(Term(1), payload).bytes).into();
-    assert_eq!(recalled.entries, entries);
+    check_directory(SUPERBLOCK, SEGMENT, log());
 }
 
 #[test]
 fn a_backup_with_results_of_batches_is_still_written_and_read() {
-    check_stored(BACKUP, &backup_of(state(log())));
-    let mut reader = BackupReader::default();
-    reader.push(&undump(&stored(BACKUP))).expect("a part of a backup");
-    let backup = reader.finish().expect("a whole backup");
+    let backup = checked_backup(BACKUP, log());
     let view = backup.view();
     let value = |key: &[u8]| view.get(key).map(|found| found.value.clone());
     assert_eq!((value(b"n"), value(b"k")), (Some("5".into()), Some("v".into())));

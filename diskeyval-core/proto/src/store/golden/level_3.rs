@@ -1,7 +1,7 @@
 //! Files with a patch, a note of events and a watched key: the superblock has format 3, and the
 //! snapshot stream version 3.
 
-use super::level_2::{batch, state, written};
+use super::level_2::{batch, check_directory, checked_backup};
 use super::*;
 use crate::types::{Action, Condition, Expiry, Kept, Op, Patch};
 
@@ -24,24 +24,12 @@ fn log() -> Vec<Payload> {
 
 #[test]
 fn a_directory_with_a_patch_is_still_written_and_read() {
-    let folder = written(log());
-    check_stored(SUPERBLOCK, &folder.files[&FileName::Superblock]);
-    check_stored(SEGMENT, &folder.files[&FileName::Segment(1)]);
-
-    let mut folder = Folder::default();
-    folder.files.insert(FileName::Superblock, undump(&stored(SUPERBLOCK)));
-    folder.files.insert(FileName::Segment(1), undump(&stored(SEGMENT)));
-    let entries: Vec<Bytes> =
-        log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
-    assert_eq!(recall(&mut folder).0.entries, entries);
+    check_directory(SUPERBLOCK, SEGMENT, log());
 }
 
 #[test]
 fn a_backup_with_deletions_is_still_written_and_read() {
-    check_stored(BACKUP, &backup_of(state(log())));
-    let mut reader = BackupReader::default();
-    reader.push(&undump(&stored(BACKUP))).expect("a part of a backup");
-    let view = reader.finish().expect("a whole backup").view();
+    let view = checked_backup(BACKUP, log()).view();
     let value = |key: &[u8]| view.get(key).map(|found| found.value.clone());
     assert_eq!((value(b"k"), value(b"w")), (Some("v+".into()), Some("1".into())));
     assert_eq!([9, 10].map(|since| view.is_absent_since(b"n", since)), [false, true]);

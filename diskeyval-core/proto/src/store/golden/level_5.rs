@@ -1,7 +1,7 @@
 //! Files with dates, a window, a read and a deleted range: the superblock has format 5, and the
 //! snapshot stream version 5.
 
-use super::level_2::{batch, state, written};
+use super::level_2::{batch, check_directory, checked_backup, state};
 use super::*;
 use crate::types::{Calendar, Date, KeyRange, Op, Timestamp};
 
@@ -34,24 +34,12 @@ fn log() -> Vec<Payload> {
 
 #[test]
 fn a_directory_with_dates_is_still_written_and_read() {
-    let folder = written(log());
-    check_stored(SUPERBLOCK, &folder.files[&FileName::Superblock]);
-    check_stored(SEGMENT, &folder.files[&FileName::Segment(1)]);
-
-    let mut folder = Folder::default();
-    folder.files.insert(FileName::Superblock, undump(&stored(SUPERBLOCK)));
-    folder.files.insert(FileName::Segment(1), undump(&stored(SEGMENT)));
-    let entries: Vec<Bytes> =
-        log().into_iter().map(|payload| Entry::new(Term(1), payload).bytes).collect();
-    assert_eq!(recall(&mut folder).0.entries, entries);
+    check_directory(SUPERBLOCK, SEGMENT, log());
 }
 
 #[test]
 fn a_backup_with_dates_is_still_written_and_read() {
-    check_stored(BACKUP, &backup_of(state(log())));
-    let mut reader = BackupReader::default();
-    reader.push(&undump(&stored(BACKUP))).expect("a part of a backup");
-    let backup = reader.finish().expect("a whole backup");
+    let backup = checked_backup(BACKUP, log());
     let view = backup.view();
     assert!(view.get(b"k").is_none());
     let left = |key: &[u8]| view.expires_in(key).map(|left| left.as_secs());

@@ -32,7 +32,7 @@ pub fn prefix_of_appended(key: &[u8]) -> &[u8] {
 }
 
 /// Returns `true` if a key has the form of an entry of a feed whose prefix has this length.
-pub(in crate::types) fn is_appended(key: &[u8], prefix_len: usize) -> bool {
+pub(crate) fn is_appended(key: &[u8], prefix_len: usize) -> bool {
     let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
     key.get(prefix_len..).is_some_and(|rest| rest.len() == DIGITS && rest.iter().all(is_digit))
 }

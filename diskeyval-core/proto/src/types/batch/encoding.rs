@@ -258,7 +258,7 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ConditionHead::Value { len } => Some(Condition::Is(Expect::Value(part(len)?))),
         ConditionHead::Revision(revision) => Some(Condition::Is(Expect::Revision(revision))),
     };
-    Some(Op { key, action, condition, mistake: None })
+    Some(Op { key, action, condition, mistake: None, why_lasting: None })
 }
 
 /// Returns the head and the key of the first operation, and the bytes after it. Nothing is shared,

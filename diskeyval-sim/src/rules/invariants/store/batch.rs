@@ -220,9 +220,13 @@ impl StoreModel {
                     .map(|(_, at)| *at);
                 return actual.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual });
             }
-            Effect::CheckCount { end, within: (least, most) } => {
-                let is_inside =
-                    |other: &Bytes| key <= *other && end.as_ref().is_none_or(|end| other < end);
+            Effect::CheckCount { end, within: (least, most), feed } => {
+                let feed = feed.filter(|_| self.has_level_five);
+                let is_inside = |other: &Bytes| {
+                    key <= *other
+                        && end.as_ref().is_none_or(|end| other < end)
+                        && feed.is_none_or(|prefix_len| is_entry(other, prefix_len as usize))
+                };
                 let count = self.existing(changes, is_inside).len() as u64;
                 if count < *least || count > *most {
                     return OpResult::OutOfRange { value: count.cast_signed() };

@@ -15,10 +15,19 @@ const TTL: Duration = Duration::from_secs(2);
 /// Makes the calls whose effect depends on the level, and that must not raise it.
 pub(super) async fn of_the_release_before(caller: &mut Caller) -> Result<(), Error> {
     let (store, value) = (&caller.store, caller.unique().to_string());
-    match caller.choices.below(4) {
+    match caller.choices.below(5) {
         0 => _ = store.add_expiring("app/verbs/count", 1, TTL).await?,
         1 => _ = store.set("app/verbs/count", value).await?,
         2 => _ = store.set_with(format!("{FEED}00c{value}"), "no entry", TTL).await?,
+        3 => {
+            let append_if_few = |tx: &mut Transaction| {
+                if tx.count(KeyRange::feed(FEED))? < 8 {
+                    tx.append(FEED, value.clone());
+                }
+                Ok::<_, Error>(())
+            };
+            store.transaction(append_if_few).await?;
+        }
         _ => _ = store.batch(Op::append(FEED, value)).await?,
     }
     Ok(())

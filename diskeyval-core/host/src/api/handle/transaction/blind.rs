@@ -139,8 +139,9 @@ fn out_of_range(key: &[u8]) -> Refusal {
 pub(crate) fn key_in_the_way(prefix: &[u8]) -> Refusal {
     let why = format!(
         "a key with the prefix \"{}\" sorts after the one that would be appended, so a cursor \
-         would miss the new key: append with another prefix. Such a key was imported from another \
-         cluster, or is no entry, which only `finish-upgrade` lets an upgraded cluster pass over",
+         would miss the new key: if it is an entry that was imported from another cluster, \
+         consume and delete those entries, or append with another prefix; if it is no entry, delete \
+         it, or run `finish-upgrade`",
         escape(prefix)
     );
     Refusal::NotApplied { why }

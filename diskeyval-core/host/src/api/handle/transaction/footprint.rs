@@ -39,7 +39,9 @@ pub(super) fn within<'m, V>(
     map: &'m BTreeMap<Bytes, V>,
     range: &'m KeyRange,
 ) -> impl Iterator<Item = (&'m Bytes, &'m V)> {
-    map.range::<Bytes, _>(range.start()..).take_while(|(key, _)| range.contains(key))
+    let from_start = map.range::<Bytes, _>(range.start()..);
+    let within_bounds = from_start.take_while(|(key, _)| range.end().is_none_or(|end| *key < end));
+    within_bounds.filter(|(key, _)| range.contains(key))
 }
 
 /// Returns an error if a commit cannot have so many operations.

@@ -38,8 +38,9 @@ impl Transaction {
     /// - [`Refusal::ReversedRange`]: the range ends before it starts.
     /// - [`Refusal::BadBatch`]: the transaction has [appended](Transaction::append) to the range.
     pub fn count(&mut self, range: impl Into<KeyRange>) -> Result<u64, Error> {
-        let range = range.into().bounds();
+        let range = range.into();
         self.check_range(&range)?;
+        let range = range.marked();
         let changed: Vec<Bytes> = self.footprint.changed_in(&range).cloned().collect();
         // A key that a client has listed and then deleted needs no value.
         let unknown =
