@@ -17,10 +17,11 @@ USER 65532:65532
 VOLUME /data
 # Members and remote clients, Redis clients, the monitor.
 EXPOSE 8050 6379 9100
-# A linearizable read, at the socket that the variables name or in /data. Turn it off in Swarm,
-# whose DNS lists only healthy tasks.
+# A linearizable read, at the socket that the variables name or in /data. With `ctl`,
+# DISKEYVAL_CONNECT cannot lead to another node. Turn it off in Swarm, whose DNS lists only healthy
+# tasks.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1m \
-    CMD diskeyval ctl count health 2>/dev/null || diskeyval ctl --data /data count health
+    CMD diskeyval ctl count health 2>/dev/null || diskeyval count health --data /data
 # Without arguments it runs a node. `exec` lets signals reach the command. If a file names a volume
 # other than /data, a new node refuses to start.
 ENTRYPOINT ["sh", "-c", "\

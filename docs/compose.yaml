@@ -1,6 +1,6 @@
 # Three replicas on one machine. Start them, and then the cluster, once:
 #   docker compose up --detach
-#   docker compose exec node1 diskeyval ctl --data /data init
+#   docker compose exec node1 diskeyval init --data /data
 # Redis clients connect to 127.0.0.1:6381, 6382 or 6383. Their password:
 #   docker compose exec node1 cat /certs/password
 name: diskeyval

@@ -27,14 +27,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The node keeps restarting. Read its log, and check its memory limit."
-      # These three rules cover every problem that `ctl health` lists. The label `kind` says which
-      # one it is.
+      # These three rules cover every problem that `diskeyval health` lists. The label `kind` says
+      # which one it is.
       - alert: DiskeyvalUrgentProblem
         expr: diskeyval_problems{kind=~"two_clusters|quota_full|full_disk"} > 0
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "Writes are at risk ({{ $labels.kind }}). `ctl health` says what to do."
+          summary: "Writes are at risk ({{ $labels.kind }}). `diskeyval health` says what to do."
       - alert: DiskeyvalNoLeader
         # A replica that waits for `init` has no leader either.
         expr: diskeyval_problems{kind="no_quorum"} > 0 and ignoring (kind) diskeyval_admitted == 1
@@ -42,14 +42,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The node knows no leader with a majority. `ctl health` says which voters have to start.
+            The node knows no leader with a majority. `diskeyval health` says which voters have to
+            start.
       - alert: DiskeyvalProblem
         expr: diskeyval_problems{kind!~"two_clusters|quota_full|full_disk|no_quorum"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: >-
-            A problem has lasted a minute ({{ $labels.kind }}). `ctl health` says what to do.
+            A problem has lasted a minute ({{ $labels.kind }}). `diskeyval health` says what to do.
       # Fires for an hour if an id is new and the job has had another one within a week. It ignores
       # `instance`, since all pods may have been replaced. Give each cluster its own job or
       # namespace.
@@ -72,7 +73,8 @@ groups:
         expr: diskeyval_tolerated_failures == 0 and diskeyval_leader == 1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "The loss of one more voter stops the cluster. Read `ctl health`."}
+        annotations:
+          summary: "The loss of one more voter stops the cluster. Read `diskeyval health`."
       # Remove this rule if you take no daily backups.
       - alert: DiskeyvalBackupMissing
         expr: |
@@ -115,14 +117,16 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "Requests keep failing. Read `ctl health`, and the refusals in `ctl clients`."
+          summary: >-
+            Requests keep failing. Read `diskeyval health`, and the refusals in `diskeyval clients`.
       - alert: DiskeyvalWritesRefused
         expr: rate(diskeyval_writes_refused_total[2m]) > 0
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: >-
-            Some writes keep being refused, for example for their size. `ctl clients` shows whose.
+            Some writes keep being refused, for example for their size. `diskeyval clients` shows
+            whose.
       - alert: DiskeyvalConnectionsRefused
         expr: |
           rate(diskeyval_connections_turned_away_total[2m])
@@ -135,7 +139,7 @@ groups:
         expr: histogram_quantile(0.99, rate(diskeyval_write_duration_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Writes are slow. See `ctl clients` and `ctl slow`."}
+        annotations: {summary: "Writes are slow. See `diskeyval clients` and `diskeyval slow`."}
       - alert: DiskeyvalSlowDisk
         expr: histogram_quantile(0.99, rate(diskeyval_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

@@ -1,5 +1,5 @@
 # After the first `apply`, start the cluster once, by hand:
-#   kubectl exec diskeyval-0 -- diskeyval ctl --data /data init
+#   kubectl exec diskeyval-0 -- diskeyval init --data /data
 #
 # The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1
@@ -183,7 +183,7 @@ spec:
               command:
                 - sh
                 - -c
-                - "exec diskeyval ctl --data /data backup /backups/`date -u +%F-%H%M%S`.dkv"
+                - "exec diskeyval backup /backups/`date -u +%F-%H%M%S`.dkv --json"
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL]}

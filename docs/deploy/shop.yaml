@@ -1,6 +1,6 @@
 # The model service, which embeds diskeyval, on temporary disks. Its data lives as long as a
 # majority of its voters. After the first `apply`, start the cluster once, by hand:
-#   kubectl exec deployment/shop -- diskeyval ctl --data /data init
+#   kubectl exec deployment/shop -- diskeyval init --data /data
 #
 # The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1

@@ -10,6 +10,13 @@ use crate::common::replicas::{replica, scratch};
 use crate::common::{diskeyval, ports, text};
 use crate::reader::{Reader, steps};
 
+/// Returns a shell into which the `export` line of `dev` was pasted.
+fn shell_beside(dev: &Dev) -> Command {
+    let mut shell = Command::new("sh");
+    dev.prepare(&mut shell).env_remove("DISKEYVAL_CONNECT").env_remove("DISKEYVAL_CERTS");
+    shell
+}
+
 #[test]
 fn the_transcripts_of_the_manual_are_true() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -27,8 +34,7 @@ fn the_transcripts_of_the_manual_are_true() {
         let page = fs::read_to_string(&path).expect("a page");
         if !steps(&page).is_empty() {
             let dev = Dev::start(&[]);
-            let mut reader =
-                Reader::new(&path.to_string_lossy(), &page, dev.prepare(&mut Command::new("sh")));
+            let mut reader = Reader::new(&path.to_string_lossy(), &page, &mut shell_beside(&dev));
             count += steps(&page).len();
             reader.welcome = dev.welcome.clone();
             reader.follow_all();
@@ -49,7 +55,7 @@ fn a_cluster_with_a_secret_lets_a_client_in() {
     let rules = text(
         &Command::new("bash").args(["-c", &format!("echo {rule}")]).output().expect("bash").stdout,
     );
-    let options: Vec<&str> = ["--voters", "1", "--allow-client", "web"]
+    let options: Vec<&str> = ["--voters", "1", "--allow-client", "web", "--allow-admin", "backup"]
         .into_iter()
         .chain(rules.split_whitespace())
         .collect();
@@ -75,5 +81,5 @@ fn a_fixed_member_is_added_and_removed() {
     let page = include_str!("../../../../docs/src/membership.md")
         .replace(":8054", &format!(":{port}"))
         .replace("127.0.0.1:8051", &dev.address);
-    Reader::new("membership.md", &page, dev.prepare(&mut Command::new("sh"))).follow_all();
+    Reader::new("membership.md", &page, &mut shell_beside(&dev)).follow_all();
 }

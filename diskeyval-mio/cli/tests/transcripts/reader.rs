@@ -59,9 +59,10 @@ impl Reader {
     pub(crate) fn follow(&mut self) {
         let (command, expected) = self.steps.pop_front().expect("another command");
         // These only look, and what they show takes a moment to come about.
-        let is_repeated = [" status", " health", "ctl locks", "n2\" get"]
+        let is_repeated = [" status", " health", "diskeyval locks", "/../n2\""]
             .iter()
-            .any(|part| command.contains(part));
+            .any(|part| command.contains(part))
+            && !command.contains("--wait");
         let end = Instant::now() + PATIENCE;
         let output = loop {
             let output = if command == "diskeyval dev" {
@@ -119,6 +120,7 @@ fn generalized(line: &str) -> String {
     let word = |(place, word): (usize, &&str)| {
         let bare = word.trim_end_matches([',', ':', ';']);
         let is_exact = matches!(words[0], "value" | "count" | "exit" | "error:")
+            || words.len() == 1 && word.parse::<i64>().is_ok()
             || (words[0], place) == ("ok", 2) && !bare.starts_with("n-")
             || bare.starts_with("web-")
             || bare.starts_with("0.1.")
@@ -155,6 +157,7 @@ fn only_what_differs_between_runs_is_ignored() {
     for (line, expected) in [
         ("ok 7 3", "ok 7 2"),
         ("count 1", "count 2"),
+        ("1", "2"),
         ("n2 leads", "n1 leads"),
         ("x 0.1.4", "x 0.1.3"),
         ("ok", "no"),

@@ -304,7 +304,7 @@ fn volumes_are_mounted_after_the_start() {
         until("health names the path", || {
             node.ask("health").contains("no longer leads to the directory")
         });
-        node.set("new/key", "lies below the mount");
+        node.set("new/key", "below-the-mount");
         for line in ["delete --prefix new/", "snapshot"] {
             until(line, || node.ask(line).starts_with("ok "));
         }

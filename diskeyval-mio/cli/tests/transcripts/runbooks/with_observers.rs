@@ -1,7 +1,8 @@
 //! Incidents of eleven replicas, of which the last is an observer.
 
 use std::process::Command;
-use std::{env, fs};
+use std::time::Duration;
+use std::{env, fs, thread};
 
 use rustix::process::Signal;
 use serde_json::Value;
@@ -193,7 +194,8 @@ fn the_secret_has_leaked() {
         // A new connection with the files of the step before.
         is_served(&mut Node::of(&mut fleet.client(&certified)));
         runbook.follow();
-        assert_eq!(client.ask("reload"), "ok");
+        // The runbook gives a running client this long to read its new files.
+        thread::sleep(Duration::from_secs(10));
         is_served(&mut client);
     }
     until("the leaked secret is refused", || {
