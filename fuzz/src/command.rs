@@ -1,4 +1,4 @@
-//! Parses the input of the command.
+//! Parses the lines of the control socket.
 
 use std::io::BufReader;
 
@@ -32,9 +32,9 @@ pub fn run(bytes: &[u8]) {
 }
 
 fn understand(line: &[u8]) {
-    match Command::parse(line) {
-        Ok(_) => {}
-        Err(why) => is_one_line(&text::one_line(&why)),
+    match Command::of_line(line) {
+        Ok(command) => is_one_line(&command.line().replace(|char| char >= '\u{7f}', "")),
+        Err(failed) => is_one_line(&failed.to_string()),
     }
     is_one_line(&text::escape(line));
     let name = text::name(line);

@@ -22,6 +22,7 @@ use diskeyval_proto::{Error, Refusal, TTLS};
 pub use consumer::{Consumer, Entries};
 pub use every::{Every, Tick};
 pub use limiter::{Allowance, Limiter};
+pub(crate) use queue::QueueKey;
 pub use queue::{Job, Queue};
 pub use semaphore::{Permit, Semaphore};
 

@@ -30,4 +30,5 @@ pub async fn ready(node: &Handle) -> Result<(), String> {
 pub async fn health(node: &Handle) -> String {
     crate::command::health(node.is_client(), |key, read| node.get_with(key, read), || node.status())
         .await
+        .to_string()
 }

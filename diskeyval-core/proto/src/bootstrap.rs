@@ -19,7 +19,7 @@ use crate::types::{Instant, StorageKind};
 /// What a member without permission says.
 const NEEDS_INIT: &str = "this node has found no cluster, and starts none by itself. If there was \
                           one, bring its volumes back, or `restore` a backup. For a new one, run \
-                          `diskeyval ctl init` once, or call `node.init()`; in a program, `ctl` \
+                          `diskeyval init` once, or call `node.init()`; in a program, the command \
                           needs the option `control`";
 
 /// When the initial members bootstrap.

@@ -89,12 +89,14 @@ impl ClientEngine {
             Some(instance) => ClientKey::of_instance(random, settings.name.as_str(), instance),
             None => ClientKey(random),
         };
+        let mut uplink = Uplink::new(settings.nodes, 0, settings.session_ttl, prng);
+        uplink.nodes.has_only_given = settings.has_only_given_nodes;
         ClientEngine {
             key,
             process: settings.process,
             requests: PendingRequests::with(limits(), PAUSE, settings.name),
             questions: Questions::new(key, settings.timeout),
-            uplink: Uplink::new(settings.nodes, 0, settings.session_ttl, prng),
+            uplink,
             cluster: None,
             refused: None,
             stopping: Vec::new(),
@@ -276,7 +278,7 @@ impl ClientEngine {
                 Description { host_name: self.process.clone(), ..Description::default() };
             self.uplink.send(ClientMessage::Describe(described.into()));
         }
-        self.questions.repeat_all();
+        self.questions.repeat_all(&mut self.requests);
     }
 
     /// Asks a node of another cluster for its revision. Until the answer, the connection is an
@@ -378,6 +380,9 @@ impl TakeTurns for ClientEngine {
     fn finish_turn(&mut self) -> &mut VecDeque<Effect> {
         if !self.is_stopped {
             self.uplink.keep_connected(self.expectation(), &mut self.requests);
+            if !self.uplink.is_connected() {
+                self.questions.end_sent_command(&mut self.requests);
+            }
             self.uplink.send_writes(&mut self.requests);
             self.send_questions();
             self.expire();

@@ -300,3 +300,5 @@ extend!(ViewExt for View {
 pub fn needs_escape(char: char) -> bool {
     crate::text::needs_escape(char)
 }
+
+pub use crate::io::RemoteCommand;

@@ -8,6 +8,7 @@
 //! connections.
 
 mod disk;
+mod remote_command;
 mod request;
 
 use alloc::boxed::Box;
@@ -19,6 +20,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 pub use self::disk::{DiskDone, DiskError, DiskOp};
+pub use self::remote_command::RemoteCommand;
 pub use self::request::LockEntry;
 use crate::identity::Identity;
 use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, View};
@@ -265,6 +267,13 @@ pub enum Request {
     /// Replies to the question with this number in a page of the journal.
     #[doc(hidden)]
     ReplyToSurvey(u64, Bytes),
+    /// Sends a command from a client to its node. The time limit ends once it is sent, and it is
+    /// never sent twice. [`Answer::Command`].
+    #[doc(hidden)]
+    Command(Bytes),
+    /// Replies to an [`Effect::Command`]. [`Answer::Command`].
+    #[doc(hidden)]
+    ReplyToCommand(ConnId, Bytes),
     /// Stops the node for good. Like [`Request::Stop`], but the node first has itself removed from
     /// the members, within 10 s. A node with discovery also hands its role over at
     /// [`Request::Stop`], if another replica can take it.
@@ -407,6 +416,14 @@ pub enum Effect {
     },
     /// Reports an event to the embedding program.
     Event(Event),
+    /// A remote client has sent a command, which [`Request::ReplyToCommand`] answers.
+    #[doc(hidden)]
+    Command {
+        /// The connection of the client.
+        conn: ConnId,
+        /// `None` if the client has left.
+        command: Option<Box<RemoteCommand>>,
+    },
     /// Halts the node for good. All pending requests have been answered. Close all connections and
     /// report the fault.
     Halt {
@@ -469,6 +486,9 @@ pub enum Answer {
     /// The replies of the other Redis servers. Without any, also the confirmation of a reply.
     #[doc(hidden)]
     Surveyed(Result<Vec<Bytes>, Error>),
+    /// The reply of the node to [`Request::Command`].
+    #[doc(hidden)]
+    Command(Result<Bytes, Error>),
     /// Confirmation of [`Request::Discovered`].
     Discovered,
     /// Several keys of one state.

@@ -42,7 +42,6 @@ const SCRIPTS: &str = "diskeyval-core/proto/tests/scripts/";
 
 /// Files that consist of a table in Rust. Its rows are the indented lines with a string.
 const TABLES: &[&str] = &[
-    "diskeyval-core/host/src/command/table.rs",
     "diskeyval-core/proto/src/config/options/table.rs",
     "diskeyval-core/proto/src/mutants.rs",
     "diskeyval-sim/src/schedule/faults.rs",

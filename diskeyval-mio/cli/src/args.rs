@@ -5,17 +5,18 @@ mod node;
 mod variables;
 
 use std::any::TypeId;
-use std::collections::BTreeSet;
+
 use std::env;
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process;
 
-use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
-use clap::error::{ContextKind, ErrorKind};
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, ValueEnum};
 use clap_complete::Shell;
-use diskeyval_host::command::{all_commands, describe_command};
+
 use diskeyval_host::describe_lookalike;
 use diskeyval_host::{LOCK_WAIT, MAX_LOCK_WAIT};
 use diskeyval_mio::{ConfigError, NodeId};
@@ -24,7 +25,7 @@ use crate::bench::BenchArgs;
 use crate::commands::print_data;
 use crate::exit::Failure;
 use crate::{log, paths, terminal};
-pub(crate) use callers::{ClientArgs, CtlArgs};
+pub(crate) use callers::{Call, Caller, Options, Program, read as read_call};
 pub(crate) use node::NodeArgs;
 
 /// A replicated key/value store: Raft over mutual TLS.
@@ -39,7 +40,7 @@ pub(crate) struct Args {
 }
 
 /// The options that all subcommands take.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct Output {
     /// The lowest level of log lines on stderr [default: warn; of node: info; of bench and dev:
     /// error]
@@ -94,8 +95,7 @@ pub(crate) enum Subcommand {
 pub enum Operation {
     Dev(crate::dev::DevArgs),
     Node(Box<NodeArgs>),
-    Ctl(CtlArgs),
-    Client(ClientArgs),
+
     Secret(crate::secret::SecretArgs),
     Certs(CertsArgs),
     #[command(subcommand)]
@@ -112,6 +112,10 @@ pub enum Operation {
     },
 }
 
+const CTL: (&str, &str) =
+    ("ctl", "Send commands to a node on this machine, and print a line for each");
+const CLIENT: (&str, &str) = ("client", "The same for a cluster on other machines");
+
 const AFTER_HELP: &str = "\
 Examples:
   Start three nodes on this machine, and learn what to type next:
@@ -122,10 +126,14 @@ Examples:
     diskeyval secret secret
     diskeyval node --discover app.internal:8050 --secret-file secret --data data
   Then start their cluster, once:
-    diskeyval ctl --data data init
+    diskeyval init --data data
+  Use it, on its machine and from another:
+    diskeyval set greeting hello --ttl 10m --data data
+    diskeyval get greeting --connect app.internal --secret-file secret
 
 Variables:
-  DISKEYVAL_DATA stands for --data, and so on, for node, ctl, client, restore and recover.
+  DISKEYVAL_DATA stands for --data, and so on, for node, restore, recover, and the commands for a
+  running node.
   DISKEYVAL_SECRET is the secret itself. A flag overrides a variable, and a variable --config.
 
 Exit codes:
@@ -133,9 +141,11 @@ Exit codes:
   1  the command failed
   2  invalid options, names, configuration or certificates
   3  the node was removed from its cluster
-  4  `recover` changed nothing, because --accept-data-loss is missing
-  5, 6, 8  see `diskeyval client --help`
+  4  data would be lost, and `recover` or `import` needs an option that accepts that
+  5  there is no such key, or a condition does not match
+  6  unknown outcome: the command may take effect now or later
   7  the node has halted, and a restart does not help
+  8  `health`: the cluster serves, and something is wrong
   A second Ctrl-C ends a command at once, with 130.
 
 Errors are one line on stderr: `error: …`.";
@@ -217,7 +227,7 @@ pub struct CertsArgs {
 /// fixed members have to be added again (`add`, `promote`).
 ///
 /// A directory with corrupted files is recovered as far as it can be verified. The former files are
-/// quarantined, not deleted. Stop the node first, or use `recover` at its prompt.
+/// quarantined, not deleted. If a node runs in the directory, that one recovers itself.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -226,7 +236,7 @@ Examples:
 
 Exit codes:
   0  success
-  1  no data to recover, no need to, a node is running in the directory, or disk failure
+  1  no data to recover, no need to, or disk failure
   2  the directory cannot be opened
   4  nothing was changed, because --accept-data-loss is missing")]
 pub struct RecoverArgs {
@@ -250,11 +260,11 @@ pub struct RecoverArgs {
 ///
 /// The time since the backup counts for keys that expire. Those whose time is over are left out.
 ///
-/// `backup FILE` at the prompt of a node, or with `ctl`, writes a backup.
+/// `diskeyval backup FILE` writes a backup.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Example:
-  diskeyval ctl --data /var/lib/n1 backup /backups/monday.dkv
+  diskeyval backup /backups/monday.dkv --data /var/lib/n1
   diskeyval restore --from /backups/monday.dkv --data /var/lib/new-n1 --id n1
 
 Exit codes:
@@ -290,7 +300,7 @@ pub struct RestoreArgs {
     pub(crate) lock_wait: u64,
 }
 
-/// Check or export a backup; `diskeyval ctl backup FILE` writes one
+/// Write all keys to a new FILE, or check or export such a backup
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupCommand {
     /// Check that a backup is whole, in little memory. Exits with 1 if it is damaged, and 2 if it
@@ -299,7 +309,7 @@ pub enum BackupCommand {
         /// The backup; - is stdin
         file: PathBuf,
     },
-    /// Write the keys with a prefix as `ctl export` does, without a node. Keys that have expired
+    /// Write the keys with a prefix as `export` does, without a node. Keys that have expired
     /// since are left out
     Export {
         /// The backup; - is stdin
@@ -356,9 +366,18 @@ impl Operation {
 /// Takes the command line. Where help or the version is asked for, it is printed, and the process
 /// ends.
 pub fn read<A: Parser>() -> Result<A, Failure> {
-    let command = with_expanded_paths(A::command());
+    let mut command = with_expanded_paths(A::command());
     let (words, variables) =
         variables::add(&command, env::args_os().collect(), |name| env::var_os(name));
+    // The verbs were read before, and take time to build. Only the help and hints need them.
+    let backup = command.find_subcommand("backup");
+    let is_subcommand = |word: &OsString| match word == "backup" {
+        true => words.iter().any(|word| backup.and_then(|it| it.find_subcommand(word)).is_some()),
+        false => command.find_subcommand(word).is_some(),
+    };
+    if !words.iter().any(is_subcommand) {
+        command = with_verbs(command);
+    }
     let parsed =
         command.try_get_matches_from(words).and_then(|matches| A::from_arg_matches(&matches));
     parsed.map_err(|error| match error.kind() {
@@ -371,16 +390,29 @@ pub fn read<A: Parser>() -> Result<A, Failure> {
             let _ = write!(io::stderr(), "{}", error.render());
             Failure::input("no command was given: `diskeyval --help` lists them")
         }
-        ErrorKind::InvalidSubcommand
-            if let Some(name) = error.get(ContextKind::InvalidSubcommand)
-                && describe_command(name.to_string().as_bytes()).is_ok() =>
-        {
-            Failure::input(format!(
-                "`{name}` is a command for a running node: `diskeyval ctl --data DIR {name}`"
-            ))
-        }
+
         _ => Failure::input(variables.explain(summary(&error.render().to_string()))),
     })
+}
+
+/// Adds the commands for a running node, as `callers.rs` reads them.
+fn with_verbs(command: clap::Command) -> clap::Command {
+    let verbs = crate::verbs::all();
+    let prefixed = [CTL, CLIENT].map(|(name, about)| callers::command_of(name, about));
+    let command = verbs.get_subcommands().fold(command, |command, verb| match verb.get_name() {
+        "recover" => command,
+        "backup" => command.mut_subcommand("backup", |offline| {
+            let offline = offline.subcommand_required(false);
+            callers::with_options(
+                offline.subcommand_negates_reqs(true).args(verb.get_arguments().cloned()),
+            )
+        }),
+        _ => command.subcommand(callers::with_options(verb.clone())),
+    });
+    let mut places = 0..;
+    command
+        .subcommands(prefixed)
+        .mut_subcommands(|one| one.display_order(places.next().unwrap_or_default()))
 }
 
 /// Lets every option that is a path begin with `~`.
@@ -395,21 +427,8 @@ fn with_expanded_paths(command: clap::Command) -> clap::Command {
 }
 
 pub(crate) fn print_completion(shell: Shell) -> Result<(), Failure> {
-    // The parser takes any word as a command for a node, since a single one can be a whole line.
-    let with_names = |command: clap::Command| match command.get_name() {
-        "ctl" | "client" => command.mut_arg("command", |arg| {
-            let names = all_commands().filter_map(|[form, ..]| form.split(' ').next());
-            arg.value_parser(PossibleValuesParser::new(names.collect::<BTreeSet<_>>()))
-        }),
-        _ => command,
-    };
     let mut script = Vec::new();
-    clap_complete::generate(
-        shell,
-        &mut Args::command().mut_subcommands(with_names),
-        "diskeyval",
-        &mut script,
-    );
+    clap_complete::generate(shell, &mut with_verbs(Args::command()), "diskeyval", &mut script);
     print_data(&script)
 }
 
@@ -431,7 +450,7 @@ mod tests {
 
     #[test]
     fn the_arguments_fit_each_other() {
-        Args::command().debug_assert();
+        with_verbs(Args::command()).debug_assert();
     }
 
     #[test]

@@ -55,7 +55,7 @@ fn report(written: &Written, is_derived: bool, out: &mut impl Write) -> io::Resu
         writeln!(out, "start the nodes with `--allow-client {name}`, and use them:")?;
         writeln!(
             out,
-            "  diskeyval client --connect HOST:PORT --cert {cert} --key {key} --ca {ca} get KEY"
+            "  diskeyval --connect HOST:PORT --cert {cert} --key {key} --ca {ca} get KEY"
         )?;
     }
     out.flush()

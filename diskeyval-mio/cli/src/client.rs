@@ -1,73 +1,102 @@
-//! `client`: commands for a cluster from outside.
+//! The way to a cluster on other machines: as its client.
 
 use std::fs;
-use std::io::{self, IsTerminal};
 use std::path::Path;
 
-use diskeyval_host::command::{Command, Operate, update_line};
+use diskeyval_host::command::{Failed, Operator};
 use diskeyval_host::{client_name, io_error_text, read_pem};
-use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
+use diskeyval_mio::{Address, Client, ClientConfig, MemberRole, MemberStatus};
 use diskeyval_proto::internal::SmallSort;
 
-use crate::args::ClientArgs;
-use crate::commands::{self, InProcess, Source};
+use crate::args::Options;
+use crate::args::Program;
 use crate::config::{explain, secret, text_of};
 use crate::exit::Failure;
-use crate::prompt::{self, Owner};
-use crate::redirect;
 
-pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
-    #[cfg(unix)]
-    if let Some(job) = crate::locked::Job::of(&args.command)? {
-        return with_lock(args, &job);
-    }
-    let call = commands::read_arguments(&args.command).map_err(commands::reject)?;
-    if let Some(done) = call.as_ref().and_then(|call| commands::help(call, true)) {
-        return done;
-    }
-    let client = Client::connect(config(args)?).map_err(explain)?;
-    let done = match &call {
-        Some(call) if let Some(Command::Watch { range }) = &call.for_node => {
-            watch(&client, range.clone())
-        }
-        Some(call) => commands::run(&mut InProcess::new(&client), call, Source::Arguments),
-        None if io::stdin().is_terminal() => {
-            prompt::talk(Owner::Client, Operate::id(&client).as_str(), || {
-                Ok(InProcess::new(&client))
-            })
-        }
-        None => commands::run_stdin(&mut InProcess::new(&client)),
-    };
-    client.end();
-    done
+/// A client of this process.
+#[derive(Clone)]
+pub(crate) struct Remote {
+    client: Client,
+    pub(crate) operator: Operator,
+    config: ClientConfig,
+    /// The words by which a shell reaches the cluster.
+    program: Program,
 }
 
-/// Runs a command while this client holds a lock.
-#[cfg(unix)]
-fn with_lock(args: &ClientArgs, job: &crate::locked::Job<'_>) -> Result<(), Failure> {
-    use diskeyval_host::command::COMMAND_LOCK_TTL;
+impl Remote {
+    /// Connects to the cluster, or to the member that --node names.
+    pub(crate) fn connect(options: &Options, program: &Program) -> Result<Remote, Failure> {
+        let any = Remote::start(config(options)?, program)?;
+        let Some(id) = &options.member_id else { return Ok(any) };
+        let chosen = any.members().and_then(|members| {
+            let is_it = |one: &&MemberStatus| one.node_id == *id;
+            let Some(member) = members.iter().find(is_it) else {
+                let names =
+                    Vec::from_iter(members.iter().map(|one| one.node_id.as_str())).join(", ");
+                return Err(Failure::input(format!("{id} is no member: the members are {names}")));
+            };
+            any.at(member).map_err(|failed| Failure::of(&failed))
+        });
+        any.end();
+        chosen
+    }
 
-    let client = config(args).and_then(|config| Client::connect(config).map_err(explain));
-    let client = client.map_err(Failure::without_lock)?;
-    let taken = client.hold(&job.name, COMMAND_LOCK_TTL, job.wait, &|| true);
-    let done = match taken {
-        Ok(Some(lock)) => job.run(lock.token(), Box::new(lock)),
-        Ok(None) => Err(Failure::not_free(job.not_free())),
-        Err(error) => Err(Failure::failed(error).without_lock()),
-    };
-    client.end();
-    done
+    fn start(config: ClientConfig, program: &Program) -> Result<Remote, Failure> {
+        let client = Client::connect(config.clone()).map_err(explain)?;
+        Ok(Remote { operator: Operator::of(&client), client, config, program: program.clone() })
+    }
+
+    pub(crate) fn members(&self) -> Result<Vec<MemberStatus>, Failure> {
+        let mut members = self.operator.status().map_err(Failure::failed)?.members;
+        members.retain(|member| member.part != MemberRole::Stranger);
+        Ok(members)
+    }
+
+    /// Returns another client, which uses only this member.
+    pub(crate) fn at(&self, member: &MemberStatus) -> Result<Remote, Failed> {
+        let id = &member.node_id;
+        let mut failed = Failed::refused(format!("{id} has no address: give one as --connect"));
+        // From outside, a member may have another address than its peers know.
+        let given = self.config.nodes.iter().cloned();
+        let known = member.address.parse::<Address>().ok();
+        for address in known.clone().into_iter().chain(given) {
+            let mut config = self.config.clone();
+            (config.nodes, config.has_only_given_nodes) = (vec![address.clone()], true);
+            let one = Remote::start(config, &self.program).map_err(Failure::into_failed)?;
+            match one.operator.status() {
+                Ok(status) if status.node_id == *id => return Ok(one),
+                Err(error) if known == Some(address) => failed = error.into(),
+                _ => {}
+            }
+            one.end();
+        }
+        Err(failed)
+    }
+
+    pub(crate) fn is_at_one_node(&self) -> bool {
+        self.config.has_only_given_nodes
+    }
+
+    /// Returns the words by which a shell reaches the node that serves this client now.
+    pub(crate) fn program_for_its_node(&self) -> Program {
+        let node = self.operator.status().map(|status| format!(" --node {}", status.node_id));
+        self.program.with(&node.unwrap_or_default())
+    }
+
+    pub(crate) fn end(&self) {
+        self.client.end();
+    }
 }
 
-fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
+fn config(args: &Options) -> Result<ClientConfig, Failure> {
     if args.connect.is_empty() {
-        return Err(Failure::input("there is no node: give --connect HOST:PORT"));
+        return Err(Failure::input("there is no node: give --connect HOST[:PORT]"));
     }
     let named = |name: &str| ClientConfig::new(name).map_err(Failure::input);
     let with_files = |cert: &Path, key: &Path, ca: &Path| {
         let name = read_name(cert)?;
         if let Some(other) =
-            args.name.as_ref().filter(|given| **given != name && args.cert.is_some())
+            args.client_name.as_ref().filter(|given| **given != name && args.cert.is_some())
         {
             return Err(Failure::input(format!(
                 "--cert names the client {name}, and --name says {other}: leave out --name"
@@ -79,16 +108,16 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
         secret(&args.secret_file, &args.secret)?,
         &args.certs,
         &args.cert,
-        &args.key,
+        &args.key_file,
         &args.ca,
     ) {
         (Some(secret), ..) => {
-            let mut config = named(args.name.as_deref().unwrap_or("admin"))?;
+            let mut config = named(args.client_name.as_deref().unwrap_or("admin"))?;
             config.secret = Some(secret);
             config
         }
         (None, Some(dir), ..) => {
-            let name = args.name.clone().map_or_else(|| only_client(dir), Ok)?;
+            let name = args.client_name.clone().map_or_else(|| only_client(dir), Ok)?;
             let file = |ending: &str| dir.join(format!("client-{name}{ending}.pem"));
             with_files(&file(""), &file("-key"), &dir.join("ca.pem"))?
         }
@@ -100,7 +129,7 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
         }
     };
     config.nodes.clone_from(&args.connect);
-    if let Some(timeout) = args.timeout_ms {
+    if let Some(timeout) = args.timeout() {
         config.timeout = timeout;
     }
     config.instance.clone_from(&args.instance);
@@ -130,17 +159,4 @@ fn read_name(cert: &Path) -> Result<String, Failure> {
     let bad = |why: String| Failure::input(format!("--cert {}: {why}", cert.display()));
     let text = read_pem(cert).map_err(|error| bad(error.to_string()))?;
     client_name(&text).map_err(bad)
-}
-
-/// Prints each update until this process ends.
-fn watch(client: &Client, range: KeyRange) -> Result<(), Failure> {
-    redirect::before_data();
-    for event in client.watch(range).map_err(Failure::failed)? {
-        let line = match event {
-            WatchEvent::Update(update) => update_line(&update),
-            _ => r#"{"gap":true}"#.to_owned(),
-        };
-        commands::print_part(format!("{line}\n").as_bytes())?;
-    }
-    Err(Failure::failed("the watch has ended, since the client has stopped"))
 }

@@ -1,87 +1,57 @@
-//! `ctl`: commands for a node that runs in another process, through its control socket.
+//! The way to a node that runs in another process of this machine: its control socket.
 
 mod backoff;
-mod catching_up;
+mod finding;
 #[cfg(unix)]
 mod held;
 mod init;
 mod liveness;
-mod streamed;
 
 use std::env;
-use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::command::{CUT_OFF, Call, CallerCommand, Command, Piece};
-use diskeyval_host::options::variables;
-use diskeyval_host::{CONTROL_SOCKET, ControlStream, TRY_AGAIN};
-use serde_json::Value;
+use diskeyval_host::command::{Answer, CUT_OFF, Cause, Command, Failed, Piece, Reply};
+use diskeyval_host::{ControlStream, TRY_AGAIN};
 
-use crate::args::CtlArgs;
-use crate::commands::{self, Answer, Source, Target, Watch};
+use crate::commands::{Place, Target};
 use crate::exit::Failure;
-use crate::prompt::{self, Owner};
-use crate::terminal::for_shell;
 use backoff::Backoff;
+pub(crate) use init::check_input_of_init;
 use liveness::Answers;
 
-/// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no
-/// further connections to find out.
-const WATCH_WAIT: Duration = Duration::from_secs(5);
-
-/// How long `ctl` waits for a sign of life, unless --timeout-ms is given.
+/// How long `ctl` waits for a sign of life, unless --timeout is given.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
-    #[cfg(unix)]
-    if let Some(job) = crate::locked::Job::of(&args.command)? {
-        return Connection::open(args).map_err(Failure::without_lock)?.with_lock(&job);
-    }
-    let call = commands::read_arguments(&args.command).map_err(commands::reject)?;
-    if let Some(done) = call.as_ref().and_then(|call| commands::help(call, false)) {
-        return done;
-    }
-    if call.as_ref().is_some_and(|call| call.given.row.form == "init") {
-        init::check_input()?;
-    }
-    let mut node = match &call {
-        Some(call) if call.given.row.name() == "init" => Connection::open_once_started(args)?,
-        _ => Connection::open(args)?,
-    };
-    match call {
-        Some(call) if let Some(Command::Watch { .. }) = &call.for_node => {
-            let mut watch = Watch::of(&call);
-            loop {
-                commands::print_part(
-                    watch.next_lines(&mut node, WATCH_WAIT.as_secs())?.as_bytes(),
-                )?;
-            }
-        }
-        Some(call) => commands::run(&mut node, &call, Source::Arguments),
-        None if io::stdin().is_terminal() => {
-            let status: Value = serde_json::from_slice(&node.request(&Call::of("status", &[])?)?)
-                .unwrap_or_default();
-            drop(node);
-            prompt::talk(Owner::Ctl, status["nodeId"].as_str().unwrap_or("ctl"), || {
-                Connection::open(args)
-            })
-        }
-        None => commands::run_stdin(&mut node),
-    }
+/// The control socket of a node.
+#[derive(Clone)]
+pub(crate) struct Socket {
+    path: PathBuf,
+    /// The directory or the path, as the user has named it.
+    named: PathBuf,
+    timeout: Option<Duration>,
 }
 
-struct Connection<'a> {
-    /// The option that has named the node, and its value.
-    named_by: (&'static str, &'a Path),
-    socket: PathBuf,
-    timeout: Duration,
-    /// The time limit of `init`, if one was given.
-    init_timeout: Option<Duration>,
+pub(crate) struct Connection {
+    place: Place,
+    socket: Socket,
     answers: BufReader<Answers>,
     state: State,
     /// The node was told who calls, so each later connection has to do that, too.
     is_introduced: bool,
+    /// The command whose answer has further pieces.
+    open: Option<(Command, Rest)>,
+}
+
+/// What follows a chunk.
+enum Rest {
+    /// The length of the next chunk, or the last line.
+    Frames,
+    /// More of a line of JSON, after these bytes.
+    Line(Vec<u8>),
+    /// Nothing: that line has ended.
+    End,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -93,77 +63,68 @@ enum State {
     Lost,
 }
 
-impl Connection<'_> {
-    fn open(args: &CtlArgs) -> Result<Connection<'_>, Failure> {
-        let (option, at, socket) = match (&args.control, &args.data) {
-            (Some(path), _) => ("control", path, path.clone()),
-            (None, Some(dir)) => ("data", dir, dir.join(CONTROL_SOCKET)),
-            (None, None) => {
-                return Err(Failure::input("there is no node: give its directory as --data"));
-            }
-        };
-        let timeout = args.timeout_ms.unwrap_or(PATIENCE);
-        let stream = liveness::connect_within(&socket, timeout)
-            .map_err(|error| unreachable(at, &socket, &error))?;
-        let answers = BufReader::new(Answers::new(stream, socket.clone(), timeout));
+impl Socket {
+    fn patience(&self) -> Duration {
+        self.timeout.unwrap_or(PATIENCE)
+    }
+
+    fn answers(&self) -> io::Result<BufReader<Answers>> {
+        let stream = liveness::connect_within(&self.path, self.patience())?;
+        Ok(BufReader::new(Answers::new(stream, self.path.clone(), self.patience())))
+    }
+
+    pub(crate) fn connect(&self, place: Place) -> Result<Connection, Failure> {
+        let answers =
+            self.answers().map_err(|error| unreachable(&self.named, &self.path, &error))?;
+        let socket = self.clone();
         Ok(Connection {
-            named_by: (option, at),
+            place,
             socket,
-            timeout,
-            init_timeout: args.timeout_ms,
             answers,
             state: State::Open,
             is_introduced: false,
+            open: None,
         })
     }
+}
 
+impl Connection {
     fn stream(&self) -> &ControlStream {
         &self.answers.get_ref().stream
     }
 
-    /// Sends a line, and returns the next line of the node.
-    fn exchange(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
-        let mut answer = Vec::new();
-        self.exchange_into(line, &mut answer).map(|()| answer)
-    }
-
-    /// Sends a line, and copies the next line of the node. While the node has too many callers, it
-    /// repeats that until the timeout.
-    fn exchange_into(&mut self, line: &[u8], to: &mut impl Write) -> io::Result<()> {
-        let mut backoff = Backoff::within(self.timeout);
+    /// Sends a line, and returns the beginning of the answer. While the node has too many callers,
+    /// it repeats that until the timeout.
+    fn exchange(&mut self, line: &str) -> io::Result<Vec<u8>> {
+        let mut backoff = Backoff::within(self.socket.patience());
         loop {
             let mut piece = Vec::new();
             if self.state == State::TurnedAway {
-                if let Err(error) = self.reconnect() {
-                    self.state = State::Lost;
-                    return writeln!(
-                        to,
-                        "refused: the node has closed the connection, and cannot be reached \
-                         again: {error}"
-                    );
+                match self.socket.answers() {
+                    Ok(answers) => (self.answers, self.state) = (answers, State::Open),
+                    Err(error) => {
+                        self.state = State::Lost;
+                        let why = format!(
+                            "the node has closed the connection, and cannot be reached again: {error}"
+                        );
+                        return Ok(format!("{}\n", Failed::refused(why)).into());
+                    }
                 }
                 if self.is_introduced {
-                    piece = self.first_piece(introduction().as_bytes())?;
+                    piece = self.first_piece(&introduction().line())?;
                 }
             }
             if self.state != State::TurnedAway {
                 piece = self.first_piece(line)?;
             }
             if self.state != State::TurnedAway || !backoff.pause() {
-                return self.copy_line(piece, to);
+                return Ok(piece);
             }
         }
     }
 
-    fn reconnect(&mut self) -> io::Result<()> {
-        let stream = liveness::connect_within(&self.socket, self.timeout)?;
-        self.answers = BufReader::new(Answers::new(stream, self.socket.clone(), self.timeout));
-        self.state = State::Open;
-        Ok(())
-    }
-
     /// Sends a line, and returns the beginning of the answer.
-    fn first_piece(&mut self, line: &[u8]) -> io::Result<Vec<u8>> {
+    fn first_piece(&mut self, line: &str) -> io::Result<Vec<u8>> {
         self.send(line)?;
         let piece = self.read_piece()?;
         if piece.starts_with(b"refused: ") && piece.ends_with(TRY_AGAIN.as_bytes()) {
@@ -172,32 +133,78 @@ impl Connection<'_> {
         Ok(piece)
     }
 
-    fn send(&mut self, line: &[u8]) -> io::Result<()> {
-        match self.stream().write_all(&[line, b"\n"].concat()) {
+    fn send(&mut self, line: &str) -> io::Result<()> {
+        match self.stream().write_all(&[line.as_bytes(), b"\n"].concat()) {
             Err(error) if liveness::is_timeout(&error) => Err(ErrorKind::TimedOut.into()),
             // A node that refuses the connection has already sent the reason, and reads nothing.
             Ok(()) | Err(_) => Ok(()),
         }
     }
 
-    fn read_line(&mut self) -> io::Result<Vec<u8>> {
-        let mut line = Vec::new();
-        self.copy_line(Vec::new(), &mut line).map(|()| line)
+    /// Reads the rest of the line that begins with these bytes, and returns it without its end.
+    fn finish_line(&mut self, mut line: Vec<u8>) -> io::Result<String> {
+        while line.pop_if(|last| *last == b'\n').is_none() {
+            line.extend(self.read_piece()?);
+        }
+        Ok(String::from_utf8_lossy_owned(line))
     }
 
-    /// Copies the line that begins with a piece.
-    fn copy_line(&mut self, mut piece: Vec<u8>, to: &mut impl Write) -> io::Result<()> {
-        let mut previous = Vec::new();
-        loop {
-            to.write_all(&piece)?;
-            if piece.ends_with(b"\n") {
-                return Ok(());
+    /// Reads the line that ends the answer to a command.
+    fn answer(&mut self, command: &Command, line: &str) -> Answer {
+        Reply::parse(command, line, || self.cause())
+    }
+
+    /// Asks for the cause of the last failure.
+    fn cause(&mut self) -> Option<Cause> {
+        if self.state != State::Open {
+            return Some(Cause::Other);
+        }
+        let asked = self.first_piece(&Command::Cause.line()).and_then(|it| self.finish_line(it));
+        let line = asked.map_err(|error| self.give_up(&error)).ok()?;
+        match Reply::parse(&Command::Cause, &line, || None) {
+            Ok(Reply::Cause(cause)) => Some(cause),
+            _ => None,
+        }
+    }
+
+    /// Returns the piece that begins with these bytes.
+    fn piece(&mut self, command: Command, begun: Vec<u8>, rest: Option<Rest>) -> io::Result<Piece> {
+        let is_json =
+            matches!(begun[..], [b'{' | b'[', ..]) && !matches!(command, Command::Batch(_));
+        if !command.is_framed() && (is_json || rest.is_some()) {
+            let mut chunk = begun;
+            let rest = match chunk.pop_if(|last| *last == b'\n') {
+                Some(_) => Rest::End,
+                None => {
+                    let before =
+                        if let Some(Rest::Line(before)) = rest { before } else { Vec::new() };
+                    let latest = [&before[..], &chunk].concat();
+                    Rest::Line(latest[latest.len().saturating_sub(CUT_OFF.len())..].into())
+                }
+            };
+            self.open = Some((command, rest));
+            return Ok(Piece::Chunk(chunk.into()));
+        }
+        let line = self.finish_line(begun)?;
+        let Some(length) = line.parse().ok().filter(|_| command.is_framed()) else {
+            return Ok(Piece::End(self.answer(&command, &line)));
+        };
+        let mut chunk = vec![0; length];
+        self.answers.read_exact(&mut chunk)?;
+        self.open = Some((command, Rest::Frames));
+        Ok(Piece::Chunk(chunk.into()))
+    }
+
+    /// Returns the failure of a command whose answer has not come, or has broken off.
+    fn without_answer(&mut self, command: &Command, error: &io::Error) -> Failure {
+        match self.give_up(error) {
+            why if command.is_framed() => {
+                Failure::failed(format!("{why}: the output is incomplete, so no file is left"))
             }
-            let next = self.read_piece().map_err(|error| {
-                let is_cut_off = [&previous[..], &piece].concat().ends_with(CUT_OFF.as_bytes());
-                if is_cut_off { ErrorKind::OutOfMemory.into() } else { error }
-            })?;
-            previous = std::mem::replace(&mut piece, next);
+            why @ (FROZEN | CUT_OFF) if !command.has_effect() => Failure::failed(why),
+            why => {
+                Failure::unknown(format!("{why}: whether the command had its effect is not known"))
+            }
         }
     }
 
@@ -208,13 +215,6 @@ impl Connection<'_> {
             0 => Err(ErrorKind::UnexpectedEof.into()),
             _ => Ok(piece),
         }
-    }
-
-    fn introduce(&mut self) -> Result<(), Failure> {
-        self.exchange(introduction().as_bytes())
-            .map_err(|error| Failure::failed(self.give_up(&error)))?;
-        self.is_introduced = true;
-        Ok(())
     }
 
     /// Marks the connection as lost, and returns the reason for the user.
@@ -228,56 +228,48 @@ impl Connection<'_> {
     }
 }
 
-/// Returns the line that tells the node who calls, for its log.
-fn introduction() -> String {
+/// Returns the command that tells the node who calls, for its log.
+fn introduction() -> Command {
     let user = ["SUDO_USER", "USER", "USERNAME"].into_iter().find_map(|name| env::var(name).ok());
-    let user = user.as_deref().unwrap_or("an unknown user").escape_debug();
-    format!("attached by process {} of {user}", std::process::id())
+    let user = user.as_deref().unwrap_or("an unknown user");
+    Command::Introduce { name: format!("process {} of {user}", std::process::id()).into() }
 }
 
 const FROZEN: &str =
-    "the node does not answer: its process is stopped or hangs (--timeout-ms waits longer)";
+    "the node does not answer: its process is stopped or hangs (--timeout waits longer)";
 
-impl Target for Connection<'_> {
-    fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
-        if let Some(Command::Changes { within, .. }) = &call.for_node {
-            self.answers.get_mut().expected_silence = WATCH_WAIT.min(*within);
-        }
-        if call.given.row.form.starts_with("unlock --force") {
-            self.introduce()?;
-        }
-        let progress = matches!(call.for_node, Some(Command::Change(_)))
-            .then(|| catching_up::show(&self.socket));
-        let line =
-            if call.given.row.name() == "init" { self.init_line("init") } else { call.line() };
-        let done = self.exchange_into(&line, answer);
-        drop(progress);
-        done.map_err(|error| match self.give_up(&error) {
-            why @ (FROZEN | CUT_OFF) if call.given.row.only_reads() => Failure::failed(why),
-            why => {
-                Failure::unknown(format!("{why}: whether the command had its effect is not known"))
+impl Target for Connection {
+    fn begin(&mut self, command: &Command) -> Result<Piece, Failure> {
+        let mut command = command.clone();
+        match &mut command {
+            Command::Changes { within, .. } => {
+                self.answers.get_mut().expected_silence = PATIENCE.min(*within);
             }
-        })
-    }
-
-    fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
-        self.open_stream(command)
+            Command::ForceUnlock { .. } if !self.is_introduced => {
+                let told = self.exchange(&introduction().line());
+                told.map_err(|error| Failure::failed(self.give_up(&error)))?;
+                self.is_introduced = true;
+            }
+            Command::Init { timeout } => *timeout = self.socket.timeout,
+            _ => {}
+        }
+        let piece = self
+            .exchange(&command.line())
+            .and_then(|begun| self.piece(command.clone(), begun, None));
+        piece.map_err(|error| self.without_answer(&command, &error))
     }
 
     fn next_piece(&mut self) -> Result<Piece, Failure> {
-        self.continue_stream()
-    }
-
-    fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
-        let answer = self
-            .exchange(format!("attached copy {}", hex::encode(prefix)).as_bytes())
-            .map_err(|error| Failure::failed(self.give_up(&error)))?;
-        Ok(String::from_utf8_lossy(answer.trim_ascii_end()).into_owned())
-    }
-
-    fn locate_beginning(&mut self, prefix: &[u8], earliest: u64, until: u64) -> Option<String> {
-        let line = format!("attached began {earliest} {until} {}", hex::encode(prefix));
-        String::from_utf8(self.exchange(line.as_bytes()).ok()?).ok()
+        let Some((command, rest @ (Rest::Frames | Rest::Line(_)))) = self.open.take() else {
+            return Ok(Piece::End(Ok(Reply::Json)));
+        };
+        let piece = match (self.read_piece(), &rest) {
+            (Err(_), Rest::Line(last)) if last == CUT_OFF.as_bytes() => {
+                Err(ErrorKind::OutOfMemory.into())
+            }
+            (begun, _) => begun.and_then(|begun| self.piece(command.clone(), begun, Some(rest))),
+        };
+        piece.map_err(|error| self.without_answer(&command, &error))
     }
 
     fn init_from(
@@ -285,29 +277,12 @@ impl Target for Connection<'_> {
         backup: &mut dyn Read,
         file: &str,
         lock_wait: Option<Duration>,
-    ) -> Result<String, Failure> {
+    ) -> Result<Answer, Failure> {
         self.send_backup(backup, file, lock_wait)
     }
 
-    fn note_backup(&mut self) {
-        // The backup is saved in any case.
-        if let Err(error) = self.exchange(b"attached saved") {
-            self.give_up(&error);
-        }
-    }
-
-    fn count_spared(&mut self) -> Option<u64> {
-        let answer =
-            self.exchange(b"attached spared").map_err(|error| self.give_up(&error)).ok()?;
-        str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("ok ")?.parse().ok()
-    }
-
-    fn options(&self) -> String {
-        let (option, path) = self.named_by;
-        match env::var_os(variables::name_of(option)).is_some_and(|variable| variable == path) {
-            true => String::new(),
-            false => format!("--{option} {} ", for_shell(&path.to_string_lossy())),
-        }
+    fn place(&self) -> &Place {
+        &self.place
     }
 
     fn is_lost(&self) -> bool {
@@ -319,8 +294,8 @@ fn unreachable(at: &Path, socket: &Path, error: &io::Error) -> Failure {
     let why = match error.kind() {
         // A node writes its files again once the directory is back, but not after a restart.
         ErrorKind::NotFound if !socket.with_file_name(".").exists() => {
-            "no node is running there, or its directory was removed: then create that again before \
-             you stop the node"
+            "there is no such directory: check the path. If it was removed under a running node, \
+             create it again before you stop that node"
         }
         ErrorKind::NotFound => {
             "no node is running there, or it has no control socket (an application without \

@@ -210,7 +210,7 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
     let client = format!("{program} client --connect {address} --certs {}", path("certs"));
     let next = match cfg!(unix) {
         true => format!(
-            "export DISKEYVAL_DATA={}\n  {program} ctl set greeting hello\n  {program} ctl status",
+            "export DISKEYVAL_DATA={}\n  {program} set greeting hello\n  {program} status",
             path(NAMES[0])
         ),
         false => format!("{client} set greeting hello\n  {client} status"),

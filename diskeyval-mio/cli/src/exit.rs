@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::io;
 use std::process::ExitCode;
 
-use diskeyval_host::command::Mistake;
+use diskeyval_host::command::{Cause, Failed, FailureKind, Reply};
 use diskeyval_mio::{BackupError, Fault};
 
 use crate::log;
@@ -29,7 +29,7 @@ const HALTED: u8 = 7;
 /// The cluster serves, and something is wrong.
 const DEGRADED: u8 = 8;
 
-// The exit codes of `lock K SECONDS COMMAND…` stay out of the way of the command's own, as those of
+// The exit codes of `lock` stay out of the way of the command's own, as those of
 // `timeout` and `env` do.
 
 /// The lock was lost while the command ran.
@@ -46,14 +46,12 @@ const NOT_FOUND: u8 = 127;
 #[cfg(unix)]
 const INTERRUPTED: u8 = 130;
 
-/// Answers of a node that are no success.
+/// Replies of a node that are no success.
 #[derive(Clone, Copy, Debug)]
 #[repr(u8)]
 pub(crate) enum Answered {
     Refused = FAILED,
-    Mistake = BAD_INPUT,
     NotSo = NOT_SO,
-    Unknown = UNKNOWN,
     Degraded = DEGRADED,
 }
 
@@ -111,13 +109,42 @@ impl Failure {
         Failure::new(UNKNOWN, why)
     }
 
-    /// The answer of the node was already printed.
-    pub(crate) fn answered(code: Answered, answer: &[u8]) -> Failure {
-        let answer = String::from_utf8_lossy(answer.trim_ascii_end());
-        Failure {
-            is_printed: true,
-            ..Failure::new(code as u8, answer.trim_start_matches("error: "))
+    /// A reply that was printed already is no success.
+    pub(crate) fn answered(code: Answered, reply: &Reply) -> Failure {
+        Failure::new(code as u8, reply).printed()
+    }
+
+    /// A node has not carried out a command, or may not have.
+    pub(crate) fn of(failed: &Failed) -> Failure {
+        match failed.kind {
+            FailureKind::Refused => Failure::new(FAILED, failed),
+            FailureKind::Unknown => Failure::new(UNKNOWN, failed),
+            FailureKind::Invalid => Failure::new(BAD_INPUT, &failed.why),
         }
+    }
+
+    /// The same failure, whose reason was printed already.
+    pub(crate) fn printed(self) -> Failure {
+        Failure { is_printed: true, ..self }
+    }
+
+    /// Returns the failure as an answer, unless it was printed as one.
+    pub(crate) fn unprinted(self) -> Option<Failed> {
+        (!self.is_printed && !self.is_success()).then(|| self.into_failed())
+    }
+
+    pub(crate) fn into_failed(self) -> Failed {
+        let why = without_pem(&self.why);
+        match self.code {
+            BAD_INPUT => Failed::invalid(why),
+            UNKNOWN => Failed::unknown(why.trim_prefix("unknown: ")),
+            _ => Failed::refused(why.trim_prefix("refused: ")),
+        }
+    }
+
+    /// Returns `true` if the store is only not as the command expects it.
+    pub(crate) fn is_not_so(&self) -> bool {
+        self.code == NOT_SO
     }
 
     /// A command was run, and ended with this code.
@@ -136,10 +163,12 @@ impl Failure {
         Failure::new(LOCK_LOST, why)
     }
 
-    /// The lock was not free in time, so the command was not run.
-    pub(crate) fn not_free(why: impl Display) -> Failure {
-        let why = why.to_string();
-        Failure::new(NOT_FREE, why.trim_start_matches("refused: "))
+    /// The lock was not taken, so the command was not run.
+    pub(crate) fn of_lock(failed: Failed) -> Failure {
+        match failed.cause {
+            Cause::LockBusy => Failure::new(NOT_FREE, failed.why),
+            _ => Failure::new(NO_LOCK, failed),
+        }
     }
 
     /// The command for which there is a lock cannot be run.
@@ -192,12 +221,6 @@ impl Failure {
             _ => _ = self.report(),
         }
         Failure::of_command(self.code)
-    }
-}
-
-impl From<Mistake> for Failure {
-    fn from(mistake: Mistake) -> Failure {
-        Failure::input(mistake.why)
     }
 }
 

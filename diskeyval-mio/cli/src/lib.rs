@@ -7,6 +7,7 @@ pub mod args;
 mod backup;
 #[doc(hidden)]
 pub mod bench;
+mod callers;
 mod certs;
 mod client;
 mod commands;
@@ -35,6 +36,7 @@ mod session;
 mod table;
 mod terminal;
 mod timeline;
+mod verbs;
 mod wal;
 
 use std::process::ExitCode;
@@ -59,7 +61,10 @@ pub fn main_with<A: clap::Parser>(run: fn(A) -> Result<(), Failure>) -> ExitCode
     if let Err(failure) = locked::launch_if_asked() {
         return failure.report();
     }
-    let done = args::read().and_then(run);
+    let done = match args::read_call(std::env::args_os().skip(1).collect()) {
+        Some(call) => call.and_then(|call| callers::run(&call)),
+        None => args::read().and_then(run),
+    };
     let code = done.map_or_else(|failure| failure.report(), |()| ExitCode::SUCCESS);
     notices::flush();
     code
@@ -86,13 +91,7 @@ fn run(Args { output, command }: Args) -> Result<(), Failure> {
 /// Runs a subcommand for operators.
 #[doc(hidden)]
 pub fn operate(command: Operation) -> Result<(), Failure> {
-    // A job would inherit the variables.
-    #[cfg(target_os = "linux")]
-    if !runs_a_job(&command)
-        && let Err(error) = allocator::restart_under_ulimit()
-    {
-        log::warning(&format!("cannot start again to fit the allocator to `ulimit`: {error}"));
-    }
+    fit_allocator();
     // A message in the middle of a backup, an export or a secret would spoil that file.
     if terminal::is_stderr_in_stdout() && prints_a_file(&command) {
         log::silence_all_but_errors();
@@ -106,27 +105,17 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
     if let Operation::Node(_) = command {
         config::environment()?.check_names().map_err(Failure::input)?;
     }
-    if let Operation::Node(_)
-    | Operation::Ctl(_)
-    | Operation::Client(_)
-    | Operation::Restore(_)
-    | Operation::Recover(_) = command
-    {
+    if let Operation::Node(_) | Operation::Restore(_) | Operation::Recover(_) = command {
         config::environment()
             .iter()
             .flat_map(Variables::warnings)
             .for_each(|warning| log::warning(&warning));
     }
-    match command {
-        // These need few files, and a command that they run with a lock would inherit the limit.
-        Operation::Client(_) | Operation::Ctl(_) => {}
-        _ => _ = raise_file_limit(),
-    }
+    raise_file_limit();
     match command {
         Operation::Backup(command) => backup::run(&command),
         Operation::Certs(certs) => certs::run(&certs),
-        Operation::Client(client) => client::run(&client),
-        Operation::Ctl(ctl) => ctl::run(&ctl),
+
         Operation::Completion { shell } => args::print_completion(shell),
         Operation::Dev(dev) => dev::run(&dev),
         Operation::Node(node) => node::run(&node),
@@ -139,22 +128,17 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
     }
 }
 
-/// Returns `true` for `lock K SECONDS COMMAND…`.
-#[cfg(target_os = "linux")]
-fn runs_a_job(command: &Operation) -> bool {
-    let words = match command {
-        Operation::Ctl(ctl) => &ctl.command,
-        Operation::Client(client) => &client.command,
-        _ => return false,
-    };
-    locked::Job::of(words).is_ok_and(|job| job.is_some())
+/// Starts this process again if the allocator needs other settings.
+fn fit_allocator() {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = allocator::restart_under_ulimit() {
+        log::warning(&format!("cannot start again to fit the allocator to `ulimit`: {error}"));
+    }
 }
 
 /// Returns `true` if stdout gets a file that a program will read as a whole.
 fn prints_a_file(command: &Operation) -> bool {
     match command {
-        Operation::Ctl(ctl) => commands::prints_a_file(&ctl.command),
-        Operation::Client(client) => commands::prints_a_file(&client.command),
         Operation::Backup(BackupCommand::Export { to, .. }) => commands::is_stdout(to),
         Operation::Secret(secret) => secret.file().is_none(),
         _ => false,

@@ -1,58 +1,119 @@
 //! Commands from another program: one command a line on stdin, one answer a line on stdout.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::cell::Cell;
+use std::io::{self, BufRead, BufReader, IsTerminal, Read};
 
 use diskeyval_host::command::line::Line;
-use diskeyval_host::command::{Call, Reply, read_command, respond};
-use diskeyval_mio::Node;
+use diskeyval_host::command::{Command, Failed, read_command};
 use tracing::warn;
 
+use crate::commands::{self, Source, Target, print_data, reject};
+use crate::exit::Failure;
 use crate::session::Session;
-use crate::{redirect, terminal};
+use crate::terminal;
+use crate::verbs::{Action, Grammar, Quoting};
 
-/// Answers line by line until `quit` or the end of the input. Returns `true` for `quit`.
-pub(crate) fn serve(
-    node: &Node,
-    longest: usize,
-    input: &mut impl BufRead,
-    output: &mut impl Write,
-    session: &Session,
-) -> io::Result<bool> {
-    let mut number = 0_u64;
-    // Only then is a line worth parsing twice.
-    let is_exposed = redirect::is_exposed();
-    loop {
-        let line = read_command(input, longest, &is_last_line_whole)?;
-        number += 1;
-        let _busy = session.busy();
-        if is_exposed
-            && let Line::Whole(line) = &line
-            && let Ok(Some(call)) = Call::parse(line)
-        {
-            redirect::before_answer(&call);
-        }
-        match respond(node, &line, longest, &|| true) {
-            Ok(response) => match response.write_to(&mut *output) {
-                // The line ends with the reason, and stdout cannot be opened again as a socket can.
-                Err(error) if error.kind() == io::ErrorKind::OutOfMemory => {
-                    writeln!(output).and_then(|()| output.flush())?
-                }
-                written => written?,
+/// The longest accepted line. No node accepts a longer one, whatever its limits are.
+const LONGEST: usize = 64 << 20;
+
+/// Carries out the commands on stdin, up to `quit`, or to the first failure. The exit code is that
+/// of this failure, or else of the first command that has not succeeded.
+pub(crate) fn run_stdin(target: &mut dyn Target, keeps_going: bool) -> Result<(), Failure> {
+    if terminal::is_stdin_a_null_device() {
+        return Err(Failure::input(
+            "there is no command: give one as arguments, or on stdin; `--help` lists them",
+        ));
+    }
+    let mut input = decoded(io::stdin()).map_err(|error| commands::unreadable("stdin", &error))?;
+    let (mut grammar, mut first_failure, is_cut) = (Grammar::new(), None, Cell::new(false));
+    let is_last_line_whole = || {
+        is_cut.set(terminal::has_caller_left());
+        !is_cut.get()
+    };
+    for number in 1_u64.. {
+        // The end of a longer line may never come.
+        let mut bounded = input.by_ref().take(LONGEST as u64 + 1);
+        let line =
+            read_command(&mut bounded, LONGEST, &is_last_line_whole).map_err(Failure::failed)?;
+        let is_too_long = line == Line::TooLong;
+        let done = match line {
+            Line::End if is_cut.get() => Err(Failure::input(
+                "the last line was not run: it has no line feed, and nobody reads its answer",
+            )),
+            Line::End => break,
+            Line::TooLong => Err(Failure::input(format!(
+                "the line is longer than {LONGEST} bytes, so the commands from here on were not \
+                 run: check that this is a file of commands"
+            ))),
+            Line::Whole(line) => match grammar.read_line(&line, Quoting::OfFile).map_err(reject) {
+                Ok(Some(Action::Quit)) => break,
+                Ok(Some(_)) if target.is_lost() => Err(Failure::failed(
+                    "the connection to the node is lost, so the commands from here on were not run",
+                )),
+                Ok(Some(action)) => commands::run(target, &action, Source::Stdin),
+                other => other.map(drop),
             },
-            Err(Reply::None) => {}
-            Err(Reply::Answer(answer)) => {
-                warn!("line {number} of stdin is no valid command");
-                writeln!(output, "{answer}")?;
-                output.flush()?;
-            }
-            Err(Reply::Quit) => return Ok(true),
-            Err(Reply::End) => return Ok(false),
+        };
+        let Some(mut failure) = done.err().filter(|failure| !failure.is_success()) else {
+            continue;
+        };
+        let has_to_end = target.is_lost() || is_cut.get() || is_too_long;
+        let stops = !keeps_going && !failure.is_not_so();
+        if stops && !has_to_end {
+            failure = failure.and("the later lines were not run (--keep-going runs them)");
+        }
+        let failure = failure.report_line((!io::stdin().is_terminal()).then_some(number));
+        if stops {
+            return Err(failure);
+        }
+        first_failure.get_or_insert(failure);
+        if has_to_end {
+            break;
         }
     }
+    first_failure.map_or(Ok(()), Err)
+}
+
+/// Answers each line that a node gets on its own stdin, until `quit` or the end of the input.
+/// Returns `true` for `quit`.
+pub(crate) fn serve(
+    node: &mut dyn Target,
+    longest: usize,
+    input: &mut impl BufRead,
+    session: &Session,
+) -> io::Result<bool> {
+    // Most nodes get no line.
+    let mut grammar = None;
+    for number in 1_u64.. {
+        let line = read_command(input, longest, &is_last_line_whole)?;
+        let _busy = session.busy();
+        let read = match line {
+            Line::End => break,
+            Line::TooLong => Err(format!("the line is longer than {longest} bytes").into()),
+            Line::Whole(line) => {
+                grammar.get_or_insert_with(Grammar::new).read_line(&line, Quoting::OfFile)
+            }
+        };
+        let failed = match read {
+            Ok(None) => None,
+            Ok(Some(Action::Quit | Action::Ask(Command::Shutdown))) => return Ok(true),
+            Ok(Some(action)) => {
+                commands::run(node, &action, Source::Stdin).err().and_then(Failure::unprinted)
+            }
+            Err(mistake) => {
+                warn!("line {number} of stdin is no valid command");
+                Some(Failed::invalid(mistake.why))
+            }
+        };
+        if let Some(failed) = failed {
+            print_data(format!("{failed}\n").as_bytes()).map_err(|_| io::ErrorKind::WriteZero)?;
+        }
+    }
+    Ok(false)
 }
 
 /// Decides about a last line of stdin that lacks its line feed.
-pub(crate) fn is_last_line_whole() -> bool {
+fn is_last_line_whole() -> bool {
     let has_left = terminal::has_caller_left();
     if has_left {
         crate::log::warning(
@@ -87,9 +148,11 @@ const EXAMINED: u64 = 8 << 10;
 /// Whether a command or a line of an export follows a carriage return. Otherwise that may belong to
 /// a value.
 fn ends_lines_by_carriage_returns(start: &[u8]) -> bool {
-    let is_command =
-        |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
-    !start.ends_with(b"\n") && start.split(|byte| *byte == b'\r').skip(1).any(is_command)
+    let is_command = |line: &[u8]| {
+        line.starts_with(b"{\"")
+            || matches!(Grammar::new().read_line(line, Quoting::OfPrompt), Ok(Some(_)))
+    };
+    !start.ends_with(b"\n") && start.split(|byte| *byte == b'\r').skip(1).take(16).any(is_command)
 }
 
 #[cfg(test)]

@@ -1,19 +1,19 @@
-//! `lock K SECONDS COMMAND…`: runs a command while a lock is held.
+//! `lock NAME [WAIT] PROGRAM…`: runs a command while a lock is held.
 
 mod launch;
 mod processes;
 mod supervisor;
 
-use std::ffi::OsString;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
-use diskeyval_host::command::{COMMAND_GRACE, Call, Command, lock_busy_reply, text};
+use diskeyval_host::command::{COMMAND_GRACE, text};
 use diskeyval_host::{Clock, Lock, wait};
 use diskeyval_mio::{Error, Refusal};
 use signal_hook::consts::SIGINT;
 
 use crate::exit::Failure;
+use crate::verbs::Job;
 use launch::Launcher;
 pub(crate) use launch::launch_if_asked;
 use processes::Descendants;
@@ -68,43 +68,7 @@ impl Tenure for Lock {
     }
 }
 
-/// A command that needs a lock.
-pub(crate) struct Job<'a> {
-    pub(crate) name: Vec<u8>,
-    /// The longest time to wait for the lock.
-    pub(crate) wait: Duration,
-    /// `lock K SECONDS`, as nodes take it.
-    pub(crate) line: Vec<u8>,
-    program: &'a OsString,
-    args: &'a [OsString],
-}
-
-impl Job<'_> {
-    /// Returns `None` if the arguments are not `lock K SECONDS COMMAND…`.
-    pub(crate) fn of(words: &[OsString]) -> Result<Option<Job<'_>>, Failure> {
-        let [lock, name, seconds, rest @ ..] = words else { return Ok(None) };
-        let rest = rest.trim_prefix(&[OsString::from("--")]);
-        let (true, [program, args @ ..]) = (
-            lock == "lock" && words[3..] != ["--help"] && !(name == "--" && words.len() == 4),
-            rest,
-        ) else {
-            return Ok(None);
-        };
-        // The shortest time is as good as none: a free lock is taken at once.
-        let seconds = if seconds == "0" { OsString::from("0.01") } else { seconds.clone() };
-        let call = Call::of("lock", &[name.as_encoded_bytes(), seconds.as_encoded_bytes()]);
-        let call = call.map_err(|mistake| Failure::from(mistake).without_lock())?;
-        let Some(Command::Lock { name, ttl: wait }) = call.for_node.clone() else {
-            return Ok(None);
-        };
-        Ok(Some(Job { name, wait, line: call.line(), program, args }))
-    }
-
-    /// Returns the answer of a node if the lock was not free in time.
-    pub(crate) fn not_free(&self) -> String {
-        lock_busy_reply(&self.name)
-    }
-
+impl Job {
     /// Runs the command, and releases the lock. If that cannot be kept, the command is ended
     /// before.
     pub(crate) fn run(&self, token: u64, mut lock: Box<dyn Tenure + '_>) -> Result<(), Failure> {
@@ -117,7 +81,7 @@ impl Job<'_> {
             return Err(Failure::failed(why).without_lock());
         };
         let descendants = Descendants::adopt();
-        let supervisor = Launcher::start(self.program, self.args, (TOKEN, token.to_string()))
+        let supervisor = Launcher::start(&self.program, &self.args, (TOKEN, token.to_string()))
             .and_then(|launcher| Supervisor::new(launcher, descendants, validity.kill_at));
         let ended = match supervisor {
             Ok(supervisor) => supervisor.wait(&mut *lock),

@@ -8,13 +8,13 @@ use std::thread;
 use std::time::Duration;
 
 use diskeyval_host::CONTROL_SOCKET;
-use diskeyval_host::command::{BYE, Operate, max_line_len};
+use diskeyval_host::command::{Command, Operator, Reply, max_line_len};
 use diskeyval_host::spawn_thread;
 use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartError, Term};
 use tracing::{Level, info, warn};
 
 use crate::args::NodeArgs;
-use crate::commands::InProcess;
+use crate::commands::Place;
 use crate::exit::Failure;
 use crate::notices;
 use crate::prompt::Owner;
@@ -64,10 +64,11 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         }
     }
     let fault = node.as_ref().and_then(Node::fault);
-    let was_asked = node.as_ref().is_some_and(Node::is_stopping);
+    let was_asked = node.as_ref().is_some_and(|node| Operator::of(node).is_stopping());
     if let Some(node) = node {
         // If stderr blocks the node, the process ends without it.
-        let _ = node.quit();
+        let _ =
+            Place::Own(Operator::of(&node)).open().and_then(|mut own| own.ask(&Command::Shutdown));
         node.end();
     }
     session.wait_idle(LAST_ANSWER);
@@ -76,7 +77,7 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
     match ended {
         Ending::Quit if !io::stdin().is_terminal() => {
             // The client may have left without waiting for the answer.
-            let _ = writeln!(io::stdout(), "{}", BYE);
+            let _ = writeln!(io::stdout(), "{}", Reply::Bye);
             Ok(())
         }
         Ending::Quit | Ending::Signal => Ok(()),
@@ -163,7 +164,7 @@ pub(crate) fn make(mut config: Config) -> Result<(Node, Driver), StartError> {
     config.control = path.to_str().map(str::to_owned);
     match Node::with_driver(config.clone()) {
         Err(error @ StartError::Control { .. }) => {
-            warn!("`diskeyval ctl` cannot reach this node: {error}");
+            warn!("the command `diskeyval` cannot reach this node: {error}");
             config.control = None;
             Node::with_driver(config)
         }
@@ -300,8 +301,12 @@ fn talk(node: &Node, session: &Arc<Session>, is_ready: Receiver<()>) -> io::Resu
             // The node does not start.
             Err(RecvTimeoutError::Disconnected) => return,
         }
-        let served =
-            prompt::serve(Owner::Node, node.id().as_str(), || Ok(InProcess::new(&node)), &session);
+        let served = prompt::serve(
+            Owner::Node,
+            node.id().as_str(),
+            &Place::Own(Operator::of(&node)),
+            &session,
+        );
         if let Err(error) = served {
             log::notice(&format!("the terminal fails: {error}"));
         }
@@ -323,9 +328,9 @@ fn listen(
         if is_ready.recv_timeout(BEFORE_READY) == Err(RecvTimeoutError::Disconnected) {
             return;
         }
-        let served = lines::decoded(io::stdin()).and_then(|mut input| {
-            lines::serve(&node, longest, &mut input, &mut io::stdout(), &session)
-        });
+        let Ok(mut own) = Place::Own(Operator::of(&node)).open() else { return };
+        let served = lines::decoded(io::stdin())
+            .and_then(|mut input| lines::serve(&mut *own, longest, &mut input, &session));
         match served {
             Ok(true) => drop(session.end(Ending::Quit)),
             Ok(false) => {}

@@ -1,21 +1,21 @@
 //! Shows how far long work is, in one line of a terminal.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use diskeyval_host::command::text;
 use diskeyval_host::spawn_thread;
-
-use crate::table::size;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 /// The time until the line appears, and between its updates.
-const INTERVAL: Duration = Duration::from_millis(500);
+const INTERVAL: Duration = Duration::from_millis(250);
 
-/// A longer line could wrap, and only its end would be replaced.
-const LONGEST: usize = 70;
+/// The bar of work whose total is not known.
+const MOVING: [&str; 7] =
+    ["[=>    ]", "[ =>   ]", "[  =>  ]", "[   => ]", "[    =>]", "[>    =]", ""];
 
 /// A number that the work raises and the line shows.
 #[derive(Clone, Default)]
@@ -32,53 +32,77 @@ impl Counter {
 }
 
 /// The line on stderr, if that is a terminal. It is erased when this value is dropped.
-pub(crate) struct Progress(Arc<Mutex<Line>>);
-
-enum Line {
-    /// So many characters are on the screen.
-    Shown(usize),
-    Erased,
-}
+pub(crate) struct Progress(Option<ProgressBar>);
 
 impl Progress {
-    /// Shows what `describe` returns, with the seconds since the start. `describe` may block.
+    /// Shows what `describe` returns, with the time since the start. `describe` may block.
     pub(crate) fn start(mut describe: impl FnMut() -> String + Send + 'static) -> Progress {
-        let progress = Progress(Arc::new(Mutex::new(Line::Shown(0))));
-        let (line, start) = (progress.0.clone(), Instant::now());
-        let show = move || {
-            loop {
-                thread::sleep(INTERVAL);
-                let text: String = text::one_line(&describe()).chars().take(LONGEST).collect();
-                let text = format!("{text} ({} s)", start.elapsed().as_secs());
-                let Line::Shown(width) = &mut *line.lock().unwrap_or_else(PoisonError::into_inner)
-                else {
-                    return;
-                };
-                *width = text.chars().count().max(*width);
-                // The terminal may be gone.
-                let _ = write!(io::stderr(), "\r{text:0$}", *width);
+        Progress::with(move |bar| {
+            bar.set_message(text::one_line(&describe()));
+            "{spinner} {elapsed} {wide_msg}"
+        })
+    }
+
+    /// Shows a number of keys, and its part of a total. `measure` may block.
+    pub(crate) fn of_keys(
+        label: String,
+        mut measure: impl FnMut() -> (u64, Option<u64>) + Send + 'static,
+    ) -> Progress {
+        Progress::with(move |bar| {
+            let (done, total) = measure();
+            bar.set_message(text::one_line(&label));
+            bar.set_position(done);
+            total.into_iter().for_each(|total| bar.set_length(total));
+            match total {
+                Some(_) => "[{bar:12}] {pos} of {len} keys, {eta} left; {wide_msg}",
+                None => "{spinner} {pos} keys in {elapsed}; {wide_msg}",
             }
-        };
-        if io::stderr().is_terminal() {
-            // The work goes on without the line.
-            let _ = spawn_thread("progress", show);
-        }
-        progress
+        })
     }
 
     /// Shows a number of bytes, and its part of `total`.
     pub(crate) fn of_bytes(verb: &'static str, bytes: &Counter, total: Option<u64>) -> Progress {
-        let (bytes, total) =
-            (bytes.clone(), total.map_or_default(|total| format!(" of {}", size(total))));
-        Progress::start(move || format!("{}{total} {verb}", size(bytes.get())))
+        let bytes = bytes.clone();
+        Progress::with(move |bar| {
+            bar.set_message(verb);
+            bar.set_position(bytes.get());
+            total.into_iter().for_each(|total| bar.set_length(total));
+            match total {
+                Some(_) => "[{bar:12}] {bytes} of {total_bytes} {msg}, {bytes_per_sec}, {eta} left",
+                None => "{spinner} {bytes} {msg}, {bytes_per_sec}",
+            }
+        })
+    }
+
+    /// Calls `update` from time to time. It returns the template of the line.
+    fn with(mut update: impl FnMut(&ProgressBar) -> &'static str + Send + 'static) -> Progress {
+        if !io::stderr().is_terminal() {
+            return Progress(None);
+        }
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
+        let shown = bar.clone();
+        let show = move || {
+            loop {
+                thread::sleep(INTERVAL);
+                if shown.is_finished() {
+                    return;
+                }
+                let style = ProgressStyle::with_template(update(&shown)).expect("it is valid");
+                shown.set_style(style.tick_strings(&MOVING).progress_chars("=> "));
+                if shown.is_hidden() && !shown.is_finished() {
+                    shown.set_draw_target(ProgressDrawTarget::stderr());
+                }
+                shown.tick();
+            }
+        };
+        // The work goes on without the line.
+        let _ = spawn_thread("progress", show);
+        Progress(Some(bar))
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
-        let mut line = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Line::Shown(width @ 1..) = std::mem::replace(&mut *line, Line::Erased) {
-            let _ = write!(io::stderr(), "\r{:width$}\r", "");
-        }
+        self.0.iter().for_each(ProgressBar::finish_and_clear);
     }
 }

@@ -2,13 +2,21 @@
 
 use std::io::{self, Write};
 
+use diskeyval_host::command::Command;
 use diskeyval_mio::{Damage, RecoverError, Recoverable, Recovered, Recovery, StartError};
 
 use crate::args::RecoverArgs;
+use crate::commands::{self, Place, Source};
+use crate::ctl::Socket;
 use crate::exit::Failure;
+use crate::terminal::{self, Style};
+use crate::verbs::Action;
 
 pub(crate) fn run(args: &RecoverArgs) -> Result<(), Failure> {
-    let found = Recoverable::open(&args.data).map_err(failure)?;
+    let found = match Recoverable::open(&args.data) {
+        Err(RecoverError::Directory(StartError::DirectoryInUse { .. })) => return ask_node(args),
+        opened => opened.map_err(failure)?,
+    };
     tell(&report(found.report()))?;
     if !args.accept_data_loss {
         return Err(Failure::not_accepted(
@@ -19,11 +27,21 @@ pub(crate) fn run(args: &RecoverArgs) -> Result<(), Failure> {
     tell(&what_was_done(&done))
 }
 
+/// Lets the node that runs in the directory recover itself.
+fn ask_node(args: &RecoverArgs) -> Result<(), Failure> {
+    if !args.accept_data_loss {
+        return Err(Failure::failed(
+            "a node has this directory in use, and nothing was changed: to force a new cluster \
+             from it, add `--accept-data-loss`. Writes that only the other nodes have are lost then",
+        ));
+    }
+    terminal::set_style(Style::Data);
+    let place = Place::Socket(Socket::in_directory(&args.data), Default::default());
+    commands::run_at(&place, &Action::Ask(Command::Recover), Source::Arguments)
+}
+
 fn failure(error: RecoverError) -> Failure {
     match error {
-        RecoverError::Directory(error @ StartError::DirectoryInUse { .. }) => {
-            Failure::failed(error)
-        }
         RecoverError::Directory(error) => Failure::input(error),
         error => Failure::failed(error),
     }

@@ -11,28 +11,10 @@
 use std::io;
 use std::sync::Once;
 
-use diskeyval_host::command::{Call, CallerCommand};
 use diskeyval_host::io_error_text;
 
-use crate::commands::is_stdout;
 use crate::exit::Failure;
 use crate::log;
-
-/// Prepares stdout for the answer to a command.
-pub(crate) fn before_answer(call: &Call) {
-    let shows_data = match &call.for_caller {
-        Some(
-            CallerCommand::Backup { file }
-            | CallerCommand::Export { file, .. }
-            | CallerCommand::Record { file },
-        ) => is_stdout(file),
-        Some(CallerCommand::ImportBetween { is_dry_run, .. }) => *is_dry_run,
-        _ => call.given.row.shows_data,
-    };
-    if shows_data {
-        before_data();
-    }
-}
 
 /// Prepares stdout for keys or values.
 pub(crate) fn before_data() {
@@ -55,11 +37,6 @@ pub(crate) fn before_secret() -> Result<(), Failure> {
     }
     make_private()
         .map_err(|error| Failure::failed(cannot_change(&error, "run `diskeyval secret FILE`")))
-}
-
-/// Returns `true` if stdout is a file that other users can open.
-pub(crate) fn is_exposed() -> bool {
-    exposed().is_some()
 }
 
 fn cannot_change(error: &io::Error, remedy: &str) -> String {

@@ -1,7 +1,7 @@
 //! The terminal: its original settings, and whether a person reads the answers.
 
 use std::io::{self, IsTerminal};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 #[cfg(unix)]
 use std::sync::{Mutex, PoisonError};
 
@@ -15,6 +15,26 @@ pub(crate) fn set_pretty(when: When) {
         when == When::Always || when == When::Auto && io::stdout().is_terminal(),
         Ordering::Relaxed,
     );
+}
+
+/// What the answers to commands look like.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Style {
+    /// One line for each command, which begins with its outcome.
+    Lines,
+    /// Only what was asked for.
+    Data,
+    Json,
+}
+
+static STYLE: AtomicU8 = AtomicU8::new(Style::Lines as u8);
+
+pub(crate) fn set_style(style: Style) {
+    STYLE.store(style as u8, Ordering::Relaxed);
+}
+
+pub(crate) fn style() -> Style {
+    [Style::Lines, Style::Data, Style::Json][usize::from(STYLE.load(Ordering::Relaxed))]
 }
 
 pub(crate) fn is_pretty() -> bool {

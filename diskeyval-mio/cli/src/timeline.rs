@@ -22,7 +22,7 @@ const CHUNK_BYTES: u64 = 1 << 20;
 ///
 /// Prints the faults, the elections and the slowest requests, and draws the messages in an HTML
 /// page. The recordings are joined by what the nodes sent each other, so their clocks may differ.
-/// `diskeyval ctl record FILE` takes a recording, and a node writes one to its directory when it
+/// `diskeyval record FILE` takes a recording, and a node writes one to its directory when it
 /// stops, halts, loses its leader, or takes over a second for a write.
 #[derive(Debug, clap::Args)]
 #[command(

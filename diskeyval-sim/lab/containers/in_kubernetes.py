@@ -45,7 +45,9 @@ def pods(app: str) -> list[Status]:
 def statuses(app: str) -> list[Status]:
     def status(pod: Status) -> Status:
         name = pod["metadata"]["name"]
-        answer = json.loads(sh(task("Show the status").replace("diskeyval-0", name)))
+        # The pods of the release before need the long form.
+        line = task("Show the status").replace("diskeyval status", "diskeyval ctl --data /data status")
+        answer = json.loads(sh(line.replace("diskeyval-0", name)))
         return answer | {"pod": name, "machine": pod["spec"]["nodeName"]}
 
     return [status(pod) for pod in pods(app)]

@@ -200,7 +200,7 @@ class Cluster(Launcher):
     """Up to four nodes of the command, `r0` to `r3`. Each has a directory, unless the options have
     `--temporary`.
 
-    They are replicas that discover each other, and wait for `ctl init`. With `is_fixed`, they are
+    They are replicas that discover each other, and wait for `init`. With `is_fixed`, they are
     three fixed members that bootstrap by themselves, and `is_proxied` puts a proxy between any two.
     Each node opens the `ports`.
     """

@@ -24,7 +24,9 @@ use crate::log::{self, debug, error, warn};
 use crate::net::connections::Connections;
 use crate::net::io::Io;
 use crate::net::loopback::Loopback;
+use crate::ports::remote::RemoteCallers;
 use crate::threads::spawn_thread;
+use diskeyval_proto::internal::RemoteCommand;
 
 /// How long pending disk operations may take when the node ends.
 const LAST_OPERATIONS: Duration = Duration::from_secs(5);
@@ -48,6 +50,8 @@ pub struct Driver {
     disk: Option<DiskThread>,
     pub(super) deliver: Box<Deliver>,
     file_check: Option<FileCheck>,
+    /// `None` at a client.
+    pub(super) remote_callers: Option<RemoteCallers>,
     /// Why the engine takes no more turns.
     end: Option<StopReason>,
     _watchdog: Arc<Watchdog>,
@@ -90,6 +94,7 @@ impl Driver {
                 due_at: now + interval,
                 thread: None,
             }),
+            remote_callers: None,
             end: None,
             ending: Ending { shared, reason: None },
         })
@@ -190,7 +195,9 @@ impl Driver {
     }
 
     fn split<'d>(&'d mut self, io: &'d mut dyn Io) -> (&'d mut Turns<Promise>, Effects<'d>) {
-        let Driver { turns, connections, disk, deliver, file_check, ending, .. } = self;
+        let Driver {
+            turns, connections, disk, deliver, file_check, remote_callers, ending, ..
+        } = self;
         (
             turns,
             Effects {
@@ -199,6 +206,7 @@ impl Driver {
                 disk,
                 deliver: &**deliver,
                 file_check,
+                remote_callers,
                 shared: &ending.shared,
             },
         )
@@ -237,6 +245,7 @@ struct Effects<'d> {
     disk: &'d mut Option<DiskThread>,
     deliver: &'d Deliver,
     file_check: &'d mut Option<FileCheck>,
+    remote_callers: &'d mut Option<RemoteCallers>,
     shared: &'d Arc<NodeShared>,
 }
 
@@ -303,6 +312,12 @@ impl Adapter for Effects<'_> {
     fn add_to(&self, metrics: &mut Metrics) {
         self.connections.add_to(metrics);
         self.shared.subscribers.add_to(metrics);
+    }
+
+    fn command(&mut self, conn: ConnId, command: Option<Box<RemoteCommand>>) {
+        if let Some(callers) = self.remote_callers {
+            callers.take(conn, command);
+        }
     }
 
     fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool) {

@@ -25,6 +25,7 @@ use crate::net::loopback::Loopback;
 use crate::ports::control::Control;
 use crate::ports::monitor::Monitor;
 use crate::ports::redis::{PortWait, RedisPort};
+use crate::ports::remote::RemoteCallers;
 
 /// Creates a node with a chosen implementation of the disk, and returns it with its limits. Its
 /// ports are bound, but not served.
@@ -70,8 +71,9 @@ pub fn assemble<B: DiskBackend>(
     let mut connections =
         Connections::new(node, false, policy, handshake_timeout, &limits, shared.inbox.waker());
     connections.loopback = Loopback::new(config, local_addr);
-    let driver = Driver::new(shared.clone(), turns, connections, disk)?;
+    let mut driver = Driver::new(shared.clone(), turns, connections, disk)?;
     let handle = Handle::new(shared, config.proposal_timeout);
+    driver.remote_callers = Some(RemoteCallers::of(handle.clone()));
     Ok((Started { handle, driver, ports, local_addr, directory_free }, limits))
 }
 
@@ -98,9 +100,9 @@ pub fn serve_ports(
 ) -> Result<(), StartError> {
     ports.redis.iter().for_each(|redis| redis.reload_with(handle));
     ports.redis.as_ref().map_or(Ok(()), |redis| redis.serve(handle.clone(), wait))?;
+    ports.control.as_ref().map_or(Ok(()), |control| control.serve(handle.clone()))?;
     let handle = handle.clone();
     let node = move || Some(handle.clone());
-    ports.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
     ports.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))
 }
 

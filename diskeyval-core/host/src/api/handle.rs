@@ -65,7 +65,7 @@ pub use mirror::{Mirror, MirrorView};
 pub(crate) use pending::simulated::DropWatch;
 pub use pending::{Pending, Promise, ReadAnswer};
 pub(crate) use pins::Pinned;
-pub use pins::Pins;
+pub(crate) use pins::Pins;
 use pins::Readers;
 pub use published::Published;
 use releases::Releases;

@@ -1,121 +1,143 @@
-//! The answers of a node to commands. Each is one line.
+//! Carries out commands.
 
 use std::time::Duration;
 
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{Command as Write, Expect, Read, Standing, Status, Versioned, explain};
+use diskeyval_proto::{Command as Write, Doubt, Expect, KeyRange, Read, Standing, Status, explain};
 use serde::Serialize;
 
-use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
-use super::response::{BYE, Response};
-use super::row::{Action, Group};
 use super::{
-    Command, Stream, batch, deletion, expiry, health, locks, members, ranges, reports, text,
+    Answer, Awaited, Command, Failed, Operator, Reply, Stream, batch, caller_has_left, deletion,
+    expiry, health, history, init, locks, members, queue, ranges, reports, time, undo, usage,
 };
 use crate::api::handle::wait;
 use crate::api::results::{Deleted, Swap};
 
-/// Carries out a command, and returns the answer. If the caller leaves, a command that has to wait
-/// is abandoned.
-pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'_>) -> Response {
+/// Carries out a command, or begins its long answer.
+pub(super) fn answer(
+    node: &Operator,
+    command: Command,
+    is_caller_waiting: Awaited<'_>,
+) -> Result<Stream, Failed> {
     if !wait_while_opening(node, start_polls(&command), is_caller_waiting) {
-        return error_reply("the caller has left").into();
+        return Err(caller_has_left().into());
     }
-    let answer = match command {
-        Command::Set { key, value } => {
-            node.submit(Write::set(key, value)).map(|outcome| format!("ok {}", outcome.revision()))
+    let handle = &node.handle;
+    let read = |is_local| if is_local { Read::Local } else { Read::Linearizable };
+    Ok(match command {
+        Command::Set { key, value, ttl: None } => {
+            Reply::Revision(wait(handle.submit(Write::set(key, value)))?.revision()).into()
         }
-        Command::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
-        Command::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
+        Command::Set { key, value, ttl: Some(ttl) } => expiry::set(node, key, value, ttl)?.into(),
+        Command::Get { key, is_local } => {
+            let found = node.get_with(key, read(is_local))?;
+            found.map_or(Reply::Absent, |found| Reply::Value(found.value)).into()
+        }
         Command::Delete { key } => {
-            node.submit(Write::delete(key)).map(Deleted::from).map(|deleted| {
-                format!(
-                    "ok {} {}",
-                    deleted.revision,
-                    if deleted.found { "found" } else { "absent" }
-                )
-            })
+            let deleted = Deleted::from(wait(handle.submit(Write::delete(key)))?);
+            Reply::Found(deleted.revision, deleted.found).into()
         }
         Command::Cas { key, old, new } => {
             let expect = old.map_or(Expect::Absent, Expect::value);
-            node.submit(Write::compare_and_set(key, expect, new)).map(Swap::from).map(|swap| {
-                match swap {
-                    Swap::Swapped { revision } => format!("ok {revision}"),
-                    Swap::Mismatch { actual: Some(actual), .. } => format!("mismatch {actual}"),
-                    Swap::Mismatch { actual: None, .. } => "mismatch absent".into(),
-                }
-            })
+            match wait(handle.submit(Write::compare_and_set(key, expect, new)))?.into() {
+                Swap::Swapped { revision } => Reply::Revision(revision).into(),
+                Swap::Mismatch { actual, .. } => Reply::Mismatch(actual).into(),
+            }
         }
-        Command::Add { key, by } => batch::add(node, key, by),
-        Command::Batch(batch) => batch::batch(node, batch),
-        Command::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
-        Command::Expire { key, expiry } => expiry::expire(node, key, expiry),
-        Command::Ttl { key } => expiry::ttl(node, &key),
-        Command::Lock { .. } => Ok(error_reply(locks::LOCK_NEEDS_COMMAND)),
-        Command::Scan { range, limit, is_hex } => ranges::scan(node, range, limit, is_hex),
-        Command::Count { range } => ranges::count(node, &range),
-        Command::Changes { range, after, within } => {
-            return ranges::changes(node, range, after, within, is_caller_waiting)
-                .unwrap_or_else(failed);
+        Command::Add { key, by } => batch::add(node, key, by)?.into(),
+        Command::Batch(ops) => batch::batch(node, ops)?.into(),
+        Command::Expire { key, expiry } => expiry::expire(node, key, expiry)?.into(),
+        Command::Ttl { key } => expiry::ttl(node, &key)?.into(),
+        Command::History { key, limit } => history::of_key(node, key, limit)?,
+        Command::Page(listing) => ranges::page(node, &listing)?,
+        Command::Pages { listing, has_ttls } => ranges::pages(node, &listing, has_ttls)?,
+        Command::Keys { prefix } => Stream::keys(node, prefix)?,
+        Command::Count { prefix } => ranges::count(node, prefix)?.into(),
+        Command::Changes { prefix, after, within } => {
+            ranges::changes(node, KeyRange::prefix(prefix), after, within, is_caller_waiting)?
         }
-        Command::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
-        Command::Backup { file } => Ok(ranges::backup(node, &file)),
-        Command::Peers | Command::Leader | Command::Metrics | Command::Slow if node.is_client() => {
-            Err(not_for_clients())
+        Command::State => Stream::state(node)?,
+        Command::Queue { prefix, limit } => queue::look(node, &prefix, limit)?,
+        Command::DeletePrefix { prefix, is_dry_run: true, .. } => {
+            deletion::count(node, &prefix)?.into()
         }
-        Command::State => {
-            return node
-                .view()
-                .map_or_else(failed, |view| Response::object(Stream::state(node, view)));
+        Command::DeletePrefix { prefix, saves_copy, is_dry_run: false } => {
+            deletion::delete_prefix(node, &prefix, saves_copy, is_caller_waiting)?.into()
         }
-        Command::Peers => Ok(json(&node.peers())),
-        Command::Members => node.members().map(|members| json(&members)),
-        Command::Leader => Ok(leader(node)),
-        Command::Status => node.status().map(|status| json(&Explained::from(status))),
-        Command::Metrics => Ok(json(&node.metrics())),
-        Command::Snapshot => {
-            node.snapshot(is_caller_waiting).map(|revision| format!("ok {revision}"))
+        Command::LocateCopy { prefix } => deletion::locate_copy(node, &prefix)?.into(),
+        Command::LocateBeginning { prefix, earliest, until } => {
+            deletion::locate_beginning(node, &prefix, earliest, until).into()
         }
-        Command::Transfer { mut to } => to
-            .iter_mut()
-            .try_for_each(|name| members::resolve(node, name))
-            .and_then(|()| node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT))
-            .map(|()| "ok".to_owned()),
-        Command::Change(change) => members::change(node, change, is_caller_waiting),
-        Command::Recover => node
-            .recover_accepting_data_loss(RECOVER_TIMEOUT)
-            .map(|revision| format!("ok {revision}")),
-        Command::Reload => match node.reload() {
-            Ok(()) => Ok("ok".to_owned()),
-            Err(error) => Ok(text::one_line(&format!("refused: {error}"))),
-        },
-        Command::Help => Ok(super::list_in_one_line()),
-        Command::Shutdown => node.quit().map(|()| BYE.to_owned()),
-        Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
-        Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
+        Command::Undo(undoing) => undo::undo(node, undoing)?,
+        Command::Export { prefix, is_local } => Stream::export(node, prefix, read(is_local))?,
+        Command::Backup => Stream::backup(node)?,
+        Command::Saved => {
+            handle.shared().inbox.count_backup();
+            Reply::Done.into()
+        }
+        Command::Record => Stream::recording(node)?,
+        Command::Locks => locks::list(node)?,
+        Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token)?.into(),
         Command::Health => {
             let get = async |key, read| node.get_with(key, read);
-            Ok(wait(health::health(node.is_client(), get, async || node.status())))
+            wait(health::health(node.is_client(), get, async || node.status())).into()
         }
-        Command::Locks => return locks::list(node).unwrap_or_else(failed),
-        Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
-        Command::DeletePrefix { prefix, is_dry_run: true, .. } => deletion::count(node, &prefix),
-        Command::DeletePrefix { prefix, saves_copy, is_dry_run: false } => {
-            deletion::delete_prefix(node, &prefix, saves_copy, is_caller_waiting)
+        Command::Status => Stream::json(&Explained::from(node.status()?)),
+        Command::Members => Stream::json(&wait(handle.members())?),
+        Command::Leader => leader(node),
+        Command::Peers => Stream::json(&handle.peers()),
+        Command::Metrics => Stream::json(&handle.metrics()),
+        Command::Usage { prefix } => Stream::json(&usage::of(&node.view()?, &prefix)),
+        Command::Clients => Stream::json(&reports::clients(node.status()?)),
+        Command::Largest => Stream::json(&reports::largest(&node.view()?)),
+        Command::Slow => Stream::json(&reports::slow(node.status()?.latencies())),
+        // If the caller leaves, the snapshot goes on.
+        Command::Snapshot => {
+            Reply::Revision(node.wait_while(handle.snapshot(), is_caller_waiting)?).into()
         }
-        Command::Run(given) => match given.row.action {
-            Action::Run(run) if given.row.is_for_clients() || !node.is_client() => {
-                return run(node, &given, is_caller_waiting).unwrap_or_else(failed);
-            }
-            _ => Err(not_for_clients()),
-        },
-    };
-    answer.map_or_else(failed, Response::from)
+        Command::Time { resets } => time::time(node, resets)?.into(),
+        Command::FinishUpgrade => time::finish_upgrade(node)?.into(),
+        Command::Transfer { mut to } => {
+            to.iter_mut().try_for_each(|name| members::resolve(node, name))?;
+            wait(handle.with_timeout(TRANSFER_TIMEOUT).transfer_leadership(to.as_ref()))?;
+            Reply::Done.into()
+        }
+        Command::Change(change) => members::change(node, change, is_caller_waiting)?.into(),
+        Command::Reload => reload(node)?.into(),
+        Command::Shutdown => shut_down(node)?.into(),
+        Command::Recover => {
+            let recovered =
+                wait(handle.with_timeout(RECOVER_TIMEOUT).recover_accepting_data_loss());
+            Reply::Revision(recovered?.revision).into()
+        }
+        Command::Init { timeout } => init::init(node, timeout, is_caller_waiting)?.into(),
+        Command::Introduce { .. } => Reply::Done.into(),
+        Command::Lock { .. } | Command::InitFrom { .. } | Command::Spared | Command::Cause => {
+            return Err(Failed::invalid("this command needs a connection of its own"));
+        }
+    })
+}
+
+fn reload(node: &Operator) -> Answer {
+    if let Some(renewed) = node.handle.reload().map_err(Failed::refused)? {
+        wait(renewed)
+            .map_err(|error| Failed::refused(crate::net::renewal::RenewalError::from(error)))?;
+    }
+    Ok(Reply::Done)
+}
+
+/// Stops the node, and returns when everything is closed. Fails if its thread is blocked.
+fn shut_down(node: &Operator) -> Answer {
+    node.handle.release_and_stop();
+    // The request to stop stays, so the node ends if it runs again.
+    let unknown =
+        |why: diskeyval_proto::Refusal| Failed::unknown(Doubt::Deadline { why: why.to_string() });
+    wait(node.handle.wait_end_or_refusal()).map(|()| Reply::Bye).map_err(unknown)
 }
 
 /// Waits while the node recovers its data, since commands should see all of it. That may take
 /// forever, for example if the disk is full. Returns `false` if the caller has left meanwhile.
-pub(crate) fn wait_for_start(node: &dyn Operate, is_caller_waiting: Awaited<'_>) -> bool {
+pub(crate) fn wait_for_start(node: &Operator, is_caller_waiting: Awaited<'_>) -> bool {
     wait_while_opening(node, None, is_caller_waiting)
 }
 
@@ -123,20 +145,18 @@ pub(crate) fn wait_for_start(node: &dyn Operate, is_caller_waiting: Awaited<'_>)
 /// `None` if it needs the keys.
 fn start_polls(command: &Command) -> Option<u32> {
     match command {
-        Command::Shutdown | Command::Slow | Command::Largest | Command::Health => Some(0),
-        Command::Run(given) if given.row.group == Group::Node => Some(0),
-        Command::Peers
-        | Command::Members
-        | Command::Leader
-        | Command::Status
-        | Command::Metrics
-        | Command::Help => Some(MAX_START_POLLS),
+        Command::Shutdown | Command::Slow | Command::Largest | Command::Health | Command::Usage { .. }
+        | Command::Clients | Command::Time { .. } | Command::FinishUpgrade | Command::Init { .. }
+        | Command::Saved | Command::Introduce { .. } | Command::LocateCopy { .. } | Command::LocateBeginning { .. }
+        // The recording shows why a start takes long.
+        | Command::Record => Some(0),
+        Command::Peers | Command::Members | Command::Leader | Command::Status | Command::Metrics => Some(MAX_START_POLLS),
         _ => None,
     }
 }
 
 fn wait_while_opening(
-    node: &dyn Operate,
+    node: &Operator,
     mut left: Option<u32>,
     is_caller_waiting: Awaited<'_>,
 ) -> bool {
@@ -144,9 +164,9 @@ fn wait_while_opening(
         let status = node.status();
         status.is_ok_and(|status| status.standing == Standing::Opening && status.trouble.is_none())
     };
-    while !node.is_client() && !node.ready() && left != Some(0) && is_opening() {
+    while !node.is_client() && !node.handle.ready() && left != Some(0) && is_opening() {
         // The result does not matter: this returns as soon as the node is ready.
-        let _ = node.wait_ready(START_POLL_INTERVAL);
+        let _ = wait(node.handle.wait_ready(START_POLL_INTERVAL));
         left = left.map(|left| left - 1);
         if !is_caller_waiting() {
             return false;
@@ -167,14 +187,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit to write a state of any size.
 const RECOVER_TIMEOUT: Duration = Duration::from_secs(60);
 
-fn read(found: Option<Versioned>) -> String {
-    match found {
-        Some(found) => format!("value {}", text::escape(&found.value)),
-        None => "absent".to_owned(),
-    }
-}
-
-fn leader(node: &dyn Operate) -> String {
+fn leader(node: &Operator) -> Stream {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Leader {
@@ -183,9 +196,9 @@ fn leader(node: &dyn Operate) -> String {
     }
 
     // This is read only once, since the leader may change between two calls.
-    let leader = node.leader_id();
+    let leader = node.handle.leader_id();
     let is_leader = leader.as_ref() == Some(node.id());
-    json(&Leader { leader: leader.map(|id| id.to_string()), is_leader })
+    Stream::json(&Leader { leader: leader.map(|id| id.to_string()), is_leader })
 }
 
 /// A status with its explanation.
@@ -210,7 +223,8 @@ impl From<Status> for Explained {
     fn from(status: Status) -> Explained {
         let explanation = explain(std::slice::from_ref(&status)).to_string();
         let verdict = health::Verdict::of(&status);
-        let (health, tolerated_failures) = (verdict.line(), verdict.tolerated_failures);
+        let (health, tolerated_failures) =
+            (verdict.reply().to_string(), verdict.tolerated_failures);
         let problems = verdict.problems.into_iter();
         let problems =
             problems.map(|problem| ListedProblem { kind: problem.kind.name(), text: problem.text });

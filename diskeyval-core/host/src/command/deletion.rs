@@ -14,7 +14,7 @@ use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan
 use super::history::replay;
 use super::retries::Steps;
 use super::safety_copy::{self, NewPage, Pair, Reader, Writer};
-use super::{Awaited, Operate, caller_has_left, text};
+use super::{Answer, Awaited, Failed, Operator, Reply, caller_has_left, text};
 use crate::api::lock_queue::QUEUES;
 use crate::disk::deleted::SafetyCopies;
 use crate::log::{self, info, warn};
@@ -23,10 +23,7 @@ use crate::log::{self, info, warn};
 const STEP_BYTES: usize = 64 << 20;
 
 /// Returns where a copy of the keys with a prefix would lie, or why there would be none.
-fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(SafetyCopies, Status), String> {
-    if node.is_client() {
-        return Err("only `diskeyval ctl` and the prompt of a node save one".into());
-    }
+fn find_room(node: &Operator, prefix: &[u8]) -> Result<(SafetyCopies, Status), String> {
     let (status, view) = node
         .status()
         .and_then(|status| Ok((status, node.view()?)))
@@ -36,22 +33,20 @@ fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(SafetyCopies, Status)
     safety_copy::find_room(node, &status, pairs).map(|deleted| (deleted, status))
 }
 
-/// Answers with `ok DIRECTORY` if a deletion would save a copy, and otherwise with a refusal.
-pub fn locate_copy(node: &dyn Operate, prefix: &[u8]) -> String {
-    text::one_line(&match find_room(node, prefix) {
-        Ok((deleted, _)) => format!("ok {}", deleted.path().display()),
-        Err(why) => format!("refused: {why}"),
-    })
+/// Answers where a deletion would save a copy, or why it would not.
+pub(super) fn locate_copy(node: &Operator, prefix: &[u8]) -> Answer {
+    let (deleted, _) = find_room(node, prefix).map_err(Failed::refused)?;
+    Ok(Reply::Directory(deleted.path().display().to_string()))
 }
 
-/// Answers with `ok REVISION`: where the latest deletion of a prefix with a copy has begun, if that
+/// Answers where the latest deletion of a prefix with a copy has begun, if that
 /// is within these revisions.
-pub fn locate_beginning(node: &dyn Operate, prefix: &[u8], earliest: u64, until: u64) -> String {
+pub(super) fn locate_beginning(node: &Operator, prefix: &[u8], earliest: u64, until: u64) -> Reply {
     let copy = node.status().ok().and_then(|status| {
         Reader::all(node, &status)
             .find(|copy| copy.prefix == prefix && (earliest..until).contains(&copy.after))
     });
-    copy.map_or("absent".into(), |copy| format!("ok {}", copy.after))
+    copy.map_or(Reply::Absent, |copy| Reply::Revision(copy.after))
 }
 
 fn without_copy(why: String) -> Error {
@@ -63,9 +58,9 @@ fn without_copy(why: String) -> Error {
 }
 
 struct Deletion<'d> {
-    node: &'d dyn Operate,
+    node: &'d Operator,
     steps: Steps<'d>,
-    count: usize,
+    count: u64,
     /// The revision before the first write, and that of the last.
     before: u64,
     until: u64,
@@ -158,7 +153,7 @@ impl Deletion<'_> {
     fn write(&mut self, ops: &[Op]) -> Result<Vec<usize>, Error> {
         let mut failed = Vec::new();
         let last = self.steps.write_all(ops, |place, result| {
-            self.count += usize::from(*result == OpResult::Deleted { found: true });
+            self.count += u64::from(*result == OpResult::Deleted { found: true });
             failed.extend((!result.is_applied()).then_some(place));
         })?;
         self.until = last.unwrap_or(self.until);
@@ -244,7 +239,7 @@ pub fn prefix_of_locks(prefix: &[u8]) -> Option<&[u8]> {
 }
 
 /// Answers with the number of keys that a deletion would take.
-pub(super) fn count(node: &dyn Operate, prefix: &[u8]) -> Result<String, Error> {
+pub(super) fn count(node: &Operator, prefix: &[u8]) -> Result<Reply, Error> {
     let mut count = node.scan(Scan::from(KeyRange::prefix(prefix)).count_only())?.count;
     let mut next =
         prefix_of_locks(prefix).map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
@@ -257,15 +252,15 @@ pub(super) fn count(node: &dyn Operate, prefix: &[u8]) -> Result<String, Error> 
             .fold(count, |count, _| count.saturating_sub(1));
         next = page.next;
     }
-    Ok(format!("count {count}"))
+    Ok(Reply::Count(count))
 }
 
 pub(super) fn delete_prefix(
-    node: &dyn Operate,
+    node: &Operator,
     prefix: &[u8],
     wants_copy: bool,
     is_caller_waiting: Awaited<'_>,
-) -> Result<String, Error> {
+) -> Answer {
     let mut deletion = Deletion {
         node,
         steps: Steps::new(node, is_caller_waiting),
@@ -277,33 +272,33 @@ pub(super) fn delete_prefix(
     let done = deletion.run(prefix, wants_copy, &mut copy, is_caller_waiting);
     let Deletion { steps, count, before, until, .. } = deletion;
     if !steps.may_have_written {
-        return done.map(|()| format!("ok {until} 0"));
+        return Ok(done.map(|()| Reply::Changed(until, 0))?);
     }
     let (id, prefix) = (node.id(), text::quoted(prefix));
     let source = copy.map_or("while the history has them".into(), |copy| {
         format!("for up to a day, from {}", copy.0.path().display())
     });
-    Ok(match done {
+    match done {
         Ok(()) => {
             info!(
                 target: log::HANDLE, node = %id,
                 "`delete --prefix` has deleted {count} keys: `undo {prefix} {before} {until}` \
                  brings them back {source}"
             );
-            format!("ok {until} {count}")
+            Ok(Reply::Changed(until, count))
         }
         Err(error) => {
             // A write without an answer may have had its effect.
-            let until = node.view().map_or(until, |view| view.revision().max(until));
+            let latest = node.status().map_or(until, |status| status.last_applied.0);
+            let until = until.max(latest);
             warn!(
                 target: log::HANDLE, node = %id,
                 "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before} \
                  {until}` brings them back {source}"
             );
-            text::one_line(&format!(
-                "unknown: {count} keys are deleted, and others may be left: repeat the command \
-                 ({error})"
-            ))
+            Err(Failed::unknown(format!(
+                "{count} keys are deleted, and others may be left: repeat the command ({error})"
+            )))
         }
-    })
+    }
 }

@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use diskeyval_proto::internal::{ViewExt, whole};
 use diskeyval_proto::{Error, Expiry, Op, OpResult, Read};
 
-use super::operate::Operate;
+use super::{Operator, Reply};
 use crate::api::results::Commit;
 
 /// Parses a number of seconds, which may have a fraction, as a time to live.
-pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {
+///
+/// # Errors
+/// What is wanted.
+pub fn seconds(text: &[u8]) -> Result<Duration, String> {
     let is_plain = text.iter().all(|byte| byte.is_ascii_digit() || *byte == b'.');
     let seconds =
         std::str::from_utf8(text).ok().filter(|_| is_plain).and_then(|text| text.parse().ok());
@@ -18,28 +22,24 @@ pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {
 }
 
 pub(super) fn set(
-    node: &dyn Operate,
-    key: Vec<u8>,
-    value: Vec<u8>,
+    node: &Operator,
+    key: Bytes,
+    value: Bytes,
     ttl: Duration,
-) -> Result<String, Error> {
+) -> Result<Reply, Error> {
     let result = node.batch(Op::set(key, value).expires(ttl).into())?;
-    Commit::try_from(result).map(|commit| format!("ok {}", commit.revision))
+    Commit::try_from(result).map(|commit| Reply::Revision(commit.revision))
 }
 
-pub(super) fn expire(node: &dyn Operate, key: Vec<u8>, expiry: Expiry) -> Result<String, Error> {
+pub(super) fn expire(node: &Operator, key: Bytes, expiry: Expiry) -> Result<Reply, Error> {
     let result = node.batch(Op::expire(key, expiry).into())?;
     let found = result.results.first() == Some(&OpResult::Expires { found: true });
-    Ok(format!("ok {} {}", result.revision, if found { "found" } else { "absent" }))
+    Ok(Reply::Found(result.revision, found))
 }
 
-pub(super) fn ttl(node: &dyn Operate, key: &[u8]) -> Result<String, Error> {
+pub(super) fn ttl(node: &Operator, key: &[u8]) -> Result<Reply, Error> {
     let view = node.view_with(Read::Linearizable)?;
-    Ok(match (view.find(key), view.expires_in(key)) {
-        (None, _) => "absent".to_owned(),
-        (Some(_), None) => "ttl none".to_owned(),
-        (Some(_), Some(left)) => format!("ttl {}.{:03}", left.as_secs(), left.subsec_millis()),
-    })
+    Ok(view.find(key).map_or(Reply::Absent, |_| Reply::Ttl(view.expires_in(key))))
 }
 
 #[cfg(test)]

@@ -4,12 +4,39 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{Hosts, Problem, problems, tolerated_failures};
 use diskeyval_proto::{Error, MemberRole, MemberStatus, Read, Standing, Status, Versioned};
 
-use super::text;
+use super::{Failed, Reply, text};
+
+/// The first word of a verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Health {
+    /// The cluster serves, and nothing is wrong.
+    Healthy,
+    /// It serves, and something is wrong.
+    Degraded,
+    /// It does not serve at this node.
+    Unhealthy,
+}
+
+impl Health {
+    pub(super) fn named(word: &str) -> Option<Health> {
+        let all = [Health::Healthy, Health::Degraded, Health::Unhealthy];
+        all.into_iter().find(|health| health.to_string() == word)
+    }
+}
+
+impl std::fmt::Display for Health {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Health::Healthy => "healthy",
+            Health::Degraded => "degraded",
+            Health::Unhealthy => "unhealthy",
+        })
+    }
+}
 
 /// What the status of a node says about its cluster.
 pub(crate) struct Verdict {
-    /// `healthy`, `degraded` or `unhealthy`.
-    pub(crate) word: &'static str,
+    pub(crate) word: Health,
     pub(crate) problems: Vec<Problem>,
     pub(crate) tolerated_failures: Option<usize>,
     /// Which node leads, if one does.
@@ -20,8 +47,6 @@ pub(crate) struct Verdict {
     /// What an observer does differently. Its own list of clients lets nobody in.
     redirection: Option<&'static str>,
 }
-
-const UNHEALTHY: &str = "unhealthy";
 
 fn shared_place(status: &Status) -> Option<String> {
     let voters: Vec<_> = status
@@ -46,9 +71,9 @@ impl Verdict {
         let is_admitted =
             matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
         let word = match (is_admitted && status.leader.is_some(), problems.is_empty()) {
-            (true, true) => "healthy",
-            (true, false) => "degraded",
-            (false, _) => UNHEALTHY,
+            (true, true) => Health::Healthy,
+            (true, false) => Health::Degraded,
+            (false, _) => Health::Unhealthy,
         };
         // What a removed node knows of the leader is outdated.
         let leader =
@@ -70,7 +95,7 @@ impl Verdict {
     /// Says how many failures the cluster tolerates, if it serves and this node knows. Scripts look
     /// for `tolerates` and a digit.
     pub(crate) fn tolerance(&self) -> Option<String> {
-        let failures = match self.tolerated_failures.filter(|_| self.word != UNHEALTHY)? {
+        let failures = match self.tolerated_failures.filter(|_| self.word != Health::Unhealthy)? {
             0 => "no failure".into(),
             1 => "1 failure".into(),
             failures => format!("{failures} failures"),
@@ -80,7 +105,7 @@ impl Verdict {
 
     /// Returns the answer of `health`. Scripts look for its first word, and for `nothing is wrong`
     /// at its end.
-    pub(crate) fn line(&self) -> String {
+    pub(crate) fn reply(&self) -> Reply {
         let facts: Vec<String> = self
             .leader
             .clone()
@@ -89,8 +114,9 @@ impl Verdict {
             .chain(self.redirection.map(String::from))
             .chain(self.tolerance())
             .collect();
-        if self.problems.is_empty() && self.word != UNHEALTHY {
-            return format!("{}: {}, and nothing is wrong", self.word, facts.join(", "));
+        if self.problems.is_empty() && self.word != Health::Unhealthy {
+            let why = format!("{}, and nothing is wrong", facts.join(", "));
+            return Reply::Health(self.word, text::one_line(&why));
         }
         self.with_problems(
             self.word,
@@ -99,14 +125,18 @@ impl Verdict {
     }
 
     /// Returns the answer of `health` at a node that has failed to read.
-    fn line_after(&self, error: &str) -> String {
-        if self.word == UNHEALTHY { self.line() } else { self.with_problems(UNHEALTHY, error) }
+    fn reply_after(&self, error: &str) -> Reply {
+        if self.word == Health::Unhealthy {
+            self.reply()
+        } else {
+            self.with_problems(Health::Unhealthy, error)
+        }
     }
 
-    fn with_problems(&self, word: &str, last: &str) -> String {
+    fn with_problems(&self, word: Health, last: &str) -> Reply {
         let problems = self.problems.iter().map(|problem| problem.text.as_str());
         let parts: Vec<&str> = problems.chain([last]).filter(|part| !part.is_empty()).collect();
-        format!("{word}: {}", parts.join("; "))
+        Reply::Health(word, text::one_line(&parts.join("; ")))
     }
 }
 
@@ -115,18 +145,17 @@ pub(crate) async fn health(
     is_client: bool,
     get: impl AsyncFnOnce(Bytes, Read) -> Result<Option<Versioned>, Error>,
     status: impl AsyncFnOnce() -> Result<Status, Error>,
-) -> String {
+) -> Reply {
     let read = get(Bytes::new(), Read::Linearizable).await.err();
     // A client may not be allowed to read that key. A node that has no majority ends its
     // connection.
     let obstacle = read.filter(|error| !is_client || error.is_retryable());
-    let why = |error: Error| error.to_string().trim_start_matches("refused: ").to_owned();
-    let verdict = match (status().await.map(|status| Verdict::of(&status)), obstacle) {
-        (Ok(verdict), None) => verdict.line(),
-        (Ok(verdict), Some(error)) => verdict.line_after(&why(error)),
-        (Err(error), _) => format!("{UNHEALTHY}: {}", why(error)),
-    };
-    text::one_line(&verdict)
+    let why = |error: Error| Failed::from(error).why;
+    match (status().await.map(|status| Verdict::of(&status)), obstacle) {
+        (Ok(verdict), None) => verdict.reply(),
+        (Ok(verdict), Some(error)) => verdict.reply_after(&why(error)),
+        (Err(error), _) => Reply::Health(Health::Unhealthy, why(error)),
+    }
 }
 
 #[cfg(test)]
@@ -137,7 +166,7 @@ mod tests {
     use super::*;
 
     fn verdict(status: &Status) -> String {
-        Verdict::of(status).line()
+        Verdict::of(status).reply().to_string()
     }
 
     #[test]
@@ -207,6 +236,6 @@ mod tests {
         status.trouble = Some("its disk hangs".into());
         let get = async |_, _| Err(Refusal::NoQuorum { why: "no answer".into() }.into());
         let answer = crate::api::handle::wait(health(false, get, async || Ok(status)));
-        assert_eq!(answer, "unhealthy: node-2: its disk hangs; no quorum: no answer");
+        assert_eq!(answer.to_string(), "unhealthy: node-2: its disk hangs; no quorum: no answer");
     }
 }

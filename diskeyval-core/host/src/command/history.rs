@@ -3,12 +3,15 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use bytes::Bytes;
 use diskeyval_proto::internal::{Age, PositionExt, StatusExt, ViewExt};
 use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Status, Update, View, Watched};
 use serde::Serialize;
 
-use super::operate::json;
-use super::{Arguments, Awaited, Operate, Piece, Response, Stream, text};
+use super::stream::{list, pieces_of_json};
+use super::text::{self, json};
+use super::{Operator, Stream};
+use crate::api::handle::wait;
 
 /// How many values `history` shows by default.
 const SHOWN: usize = 100;
@@ -16,18 +19,15 @@ const SHOWN: usize = 100;
 /// Passes on each update of a range after a revision, up to a view. Returns `false` if the history
 /// lacks some of them.
 pub(super) fn replay(
-    node: &dyn Operate,
+    node: &Operator,
     range: &KeyRange,
     mut after: u64,
     until: &View,
     mut each: impl FnMut(Update),
 ) -> Result<bool, Error> {
     while after < until.revision() {
-        match node.watched(
-            range.clone(),
-            Position::new(until.position().cluster(), after),
-            Duration::ZERO,
-        )? {
+        let position = Position::new(until.position().cluster(), after);
+        match wait(node.handle.with_timeout(Duration::ZERO).watched(range.clone(), position))? {
             Watched::Updates { updates, position } if position.revision() > after => {
                 updates
                     .into_iter()
@@ -43,7 +43,7 @@ pub(super) fn replay(
 
 /// Collects all updates of a range that the history has. Also returns the revision before them.
 pub(super) fn replay_all<T: Default>(
-    node: &dyn Operate,
+    node: &Operator,
     range: &KeyRange,
     status: &Status,
     until: &View,
@@ -60,11 +60,7 @@ pub(super) fn replay_all<T: Default>(
     }
 }
 
-pub(super) fn of_key(
-    node: &dyn Operate,
-    given: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
+pub(super) fn of_key(node: &Operator, key: Bytes, limit: Option<usize>) -> Result<Stream, Error> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Line<'v> {
@@ -75,7 +71,7 @@ pub(super) fn of_key(
         age_seconds: Option<u64>,
     }
 
-    let (key, limit) = (given.bytes(0), given.number(1).unwrap_or(SHOWN));
+    let limit = limit.unwrap_or(SHOWN);
     let (view, status) = (node.view_with(Read::Linearizable)?, node.status()?);
     let (after, latest) = replay_all(
         node,
@@ -100,21 +96,14 @@ pub(super) fn of_key(
     let updates =
         latest.into_iter().map(|update| (update.revision, Some(event(update.cause)), update.value));
     let values = updates.chain(oldest.map(|found| (found.revision, None, Some(found.value))));
-    let lines = values.take(limit).enumerate().map(move |(place, (revision, event, value))| {
+    let lines = values.take(limit).map(move |(revision, event, value)| {
         let age_seconds =
             if let Age::About(age) = status.age_of(revision) { Some(age.as_secs()) } else { None };
         let value = value.as_ref().map(|value| text::name(value));
-        let line = json(&Line { revision, event, value: value.as_deref(), age_seconds });
-        if place == 0 { line } else { format!(",{line}") }
+        json(&Line { revision, event, value: value.as_deref(), age_seconds })
     });
-    let mut chunks = [format!(r#","reachesBackTo":{after},"values":["#)]
-        .into_iter()
-        .chain(lines)
-        .chain(["]".into()]);
-    let pieces = move |_: &mut usize| {
-        chunks.next().map_or(Piece::Answer("ok".into()), |chunk| Piece::Chunk(chunk.into()))
-    };
-    Ok(Response::object(Stream::of_pinned(node.pins().history(pieces, bytes))))
+    let parts = list(format!(r#"{{"reachesBackTo":{after},"values":["#), lines, "]}");
+    Ok(Stream::of_pinned(node.pins().history(pieces_of_json(parts), bytes)))
 }
 
 fn event(cause: Cause) -> &'static str {

@@ -1,6 +1,5 @@
-//! The commands `locks` and `unlock --force`, and what `lock` answers.
+//! The commands `lock`, `locks` and `unlock --force`.
 
-use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,10 +8,11 @@ use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt, parse_queue_key};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
-use super::operate::{Operate, json};
-use super::response::{Response, write_list};
 use super::retries::Steps;
-use super::text;
+use super::stream::list as json_list;
+use super::text::{self, json};
+use super::{Answer, Awaited, Failed, Operator, Reply, Stream};
+use crate::api::handle::{Lock, wait};
 use crate::api::lock_queue::{QUEUES, queue_prefix};
 
 /// The time to live of a lock that belongs to a running command. It is renewed every third of that.
@@ -21,22 +21,19 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 /// The time that such a command has to end when its lock is not renewed.
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
-/// Why `lock` needs a command, and why there is no plain `unlock`.
-pub(super) const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is \
-    released when that ends: put the work into COMMAND of `diskeyval ctl lock K SECONDS \
-    COMMAND...`, or of `diskeyval client`";
-
-/// Returns the answer if a lock was not free in time.
-pub fn lock_busy_reply(name: &[u8]) -> String {
-    format!("refused: another process holds the lock \"{}\", or waits for it", text::escape(name))
-}
-
-/// Returns the answer for a lock that was lost.
-pub fn lock_lost_reply(name: &[u8]) -> String {
-    let name = text::escape(name);
-    format!(
-        "refused: the lock \"{name}\" was lost before: another process may have held it meanwhile"
-    )
+/// Takes a lock for another process.
+///
+/// # Errors
+/// It was not free in time, or could not be requested.
+pub fn hold(
+    node: &Operator,
+    name: &[u8],
+    within: Duration,
+    is_caller_waiting: Awaited<'_>,
+) -> Result<Lock, Failed> {
+    let end = Some(node.handle.now() + within);
+    let held = wait(node.handle.wait_for_lock(name, COMMAND_LOCK_TTL, end, is_caller_waiting))?;
+    held.inspect(Lock::lend).ok_or_else(|| Failed::lock_busy(name))
 }
 
 /// A process in the queue of a lock, or a stray key that blocks it like one.
@@ -50,7 +47,7 @@ struct Place {
 }
 
 /// Returns the places with a prefix, lock by lock, each holder first.
-fn places(node: &dyn Operate, prefix: &[u8]) -> Result<Vec<Place>, Error> {
+fn places(node: &Operator, prefix: &[u8]) -> Result<Vec<Place>, Error> {
     let (mut places, mut next) = (Vec::new(), Some(Scan::from(KeyRange::prefix(prefix))));
     while let Some(scan) = next {
         let page = node.scan(scan)?;
@@ -118,37 +115,32 @@ fn host_of(place: &Place, status: Option<&Status>, hosts: &Hosts) -> Option<Stri
         .map(String::from)
 }
 
-pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
+pub(super) fn list(node: &Operator) -> Result<Stream, Error> {
     let places = places(node, QUEUES.as_bytes())?;
     // A client may not be allowed to read the status, which has the ages.
     let status = node.status().ok();
     let hosts = status.as_ref().map_or_default(Hosts::of);
-    Ok(Response::lazy(move |f| {
+    let mut first = 0;
+    let queues = std::iter::from_fn(move || {
+        let queue = places[first..].chunk_by(|one, other| one.name == other.name).next()?;
+        first += queue.len();
         let process = |place, holds| json(&Process::of(place, status.as_ref(), &hosts, holds));
-        let queues = places.chunk_by(|one, other| one.name == other.name).map(|queue| {
-            fmt::from_fn(move |f| {
-                let (lock, holder) = (json(&text::name(&queue[0].name)), process(&queue[0], true));
-                write!(f, r#"{{"lock":{lock},"holder":{holder},"waiters":"#)?;
-                write_list(f, ["[", "]}"], queue[1..].iter().map(|place| process(place, false)))
-            })
-        });
-        write_list(f, ["[", "]"], queues)
-    }))
+        let (lock, holder) = (text::quoted(&queue[0].name), process(&queue[0], true));
+        let head = format!(r#"{{"lock":{lock},"holder":{holder},"waiters":["#);
+        Some(json_list(head, queue[1..].iter().map(|place| process(place, false)), "]}").collect())
+    });
+    Ok(Stream::of_json(json_list("[".into(), queues, "]")))
 }
 
 /// Takes a lock from its holder, and deletes the stray keys in its queue. With a token, it acts
 /// only on that holder.
-pub(super) fn force_unlock(
-    node: &dyn Operate,
-    name: &[u8],
-    token: Option<u64>,
-) -> Result<String, Error> {
+pub(super) fn force_unlock(node: &Operator, name: &[u8], token: Option<u64>) -> Answer {
     let shown = text::escape(name);
     let mut queue = places(node, &queue_prefix(name))?.into_iter();
     let Some(Place { key, lease, found, .. }) = queue.next() else {
-        return Ok(format!(
-            "refused: nobody holds the lock \"{shown}\": `locks` lists those that are held"
-        ));
+        return Err(Failed::refused(format!(
+            "nobody holds the lock \"{shown}\": `locks` lists those that are held"
+        )));
     };
     let held = token.unwrap_or(found.revision);
     // These go first: after an error, the command is repeated, and must find the same holder.
@@ -159,7 +151,7 @@ pub(super) fn force_unlock(
     ops.extend(lease.map(Op::revoke));
     // A client cannot end the lease of another process. The holder watches its key, too.
     ops.push(Op::delete(key));
-    Ok(match node.batch(ops.into())?.applied {
+    match node.batch(ops.into())?.applied {
         true => {
             let holder = text::escape(&found.value);
             // The node of a client logs the release.
@@ -170,10 +162,10 @@ pub(super) fn force_unlock(
                     "`unlock --force` has taken the lock \"{shown}\" from {holder}"
                 );
             }
-            format!("ok {held} {holder}")
+            Ok(Reply::Unlocked(held, holder))
         }
-        false => {
-            format!("refused: the token {held} does not hold the lock \"{shown}\": see `locks`")
-        }
-    })
+        false => Err(Failed::refused(format!(
+            "the token {held} does not hold the lock \"{shown}\": see `locks`"
+        ))),
+    }
 }

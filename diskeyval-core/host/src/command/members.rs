@@ -6,14 +6,14 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::{Error, MAX_MEMBERS, MemberChange, MemberRole, NodeId, Read, Refusal};
 
-use super::operate::Operate;
+use super::{Answer, Failed, Operator, Reply};
 
 /// The time limit: a new member may have to receive a large snapshot.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Replaces the name of a host by the id of its only replica. An id has precedence.
-pub(super) fn resolve(node: &dyn Operate, name: &mut NodeId) -> Result<(), Error> {
-    let status = if node.is_client() { return Ok(()) } else { node.status()? };
+pub(super) fn resolve(node: &Operator, name: &mut NodeId) -> Result<(), Error> {
+    let status = node.status()?;
     let there = status.replicas().filter(|one| one.host_name.as_deref() == Some(name.as_str()));
     match &there.map(|one| &one.node_id).collect::<Vec<_>>()[..] {
         _ if status.replicas().any(|one| one.node_id == *name) => {}
@@ -30,10 +30,10 @@ pub(super) fn resolve(node: &dyn Operate, name: &mut NodeId) -> Result<(), Error
 }
 
 pub(super) fn change(
-    node: &dyn Operate,
+    node: &Operator,
     mut change: MemberChange,
     is_caller_waiting: super::Awaited<'_>,
-) -> Result<String, Error> {
+) -> Answer {
     match &mut change {
         MemberChange::Promote { node: name }
         | MemberChange::Remove { node: name }
@@ -47,20 +47,18 @@ pub(super) fn change(
         }
         _ => {}
     }
-    let mistake = match &change {
-        MemberChange::Remove { node: id } if !node.is_client() => check_removal(node, id),
-        _ => None,
-    };
-    match mistake {
-        Some(why) => Ok(format!("refused: {why}")),
-        None => node
-            .submit_change(change, CHANGE_TIMEOUT, is_caller_waiting)
-            .map(|revision| format!("ok {revision}")),
+    if let MemberChange::Remove { node: id } = &change
+        && let Some(why) = check_removal(node, id)
+    {
+        return Err(Failed::refused(why));
     }
+    // If the caller leaves, the change goes on.
+    let changed = node.handle.with_timeout(CHANGE_TIMEOUT).change(change);
+    Ok(Reply::Revision(node.wait_while(changed, is_caller_waiting)?))
 }
 
 /// The library takes the removal of a stranger for done, which would hide a wrong name.
-fn check_removal(node: &dyn Operate, id: &NodeId) -> Option<String> {
+fn check_removal(node: &Operator, id: &NodeId) -> Option<String> {
     // After this read the node knows every member that was added before. Without a majority, the
     // change says what is wrong.
     node.get_with(Bytes::new(), Read::Linearizable).ok()?;

@@ -5,10 +5,10 @@ use std::collections::BinaryHeap;
 
 use diskeyval_proto::internal::{Caller, Hosts, Latencies, StatusExt};
 use diskeyval_proto::internal::{SmallSort, ViewExt};
-use diskeyval_proto::{Error, KeyRange, View};
+use diskeyval_proto::{KeyRange, Status, View};
 use serde_json::{Value, json};
 
-use super::{Arguments, Awaited, Operate, Response, operate, text};
+use super::text;
 
 /// How many keys `largest` shows.
 const LARGEST: usize = 16;
@@ -45,12 +45,7 @@ pub(super) fn largest(view: &View) -> Vec<Value> {
 }
 
 /// Lists who has used this node, the caller that has written the most bytes first.
-pub(super) fn clients(
-    node: &dyn Operate,
-    _: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
-    let mut status = node.status()?;
+pub(super) fn clients(mut status: Status) -> Vec<Value> {
     let (hosts, mut callers) = (Hosts::of(&status), std::mem::take(status.callers_mut()));
     callers.retain(|caller| !caller.tally.is_empty());
     callers.small_sort_by_key(|caller| Reverse((caller.tally.bytes, caller.tally.weight())));
@@ -64,5 +59,5 @@ pub(super) fn clients(
             "host": hosts.get(name),
         })
     });
-    Ok(operate::json(&rows.collect::<Value>()).into())
+    rows.collect()
 }

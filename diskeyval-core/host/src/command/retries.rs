@@ -5,23 +5,13 @@ use std::time::Duration;
 
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, Op, OpResult};
 
-use super::{Awaited, Operate};
+use super::{Awaited, Cause, Failed, FailureKind, Operator};
 use crate::clock::Clock;
 
 /// A command gives up after so long without a success.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 const PAUSE: Duration = Duration::from_millis(50);
-
-/// The beginnings of answers that mean load, and of those that mean an election. `ctl` and remote
-/// clients get refusals only as text.
-const LOAD: [&str; 2] = ["refused: overloaded", "refused: the log holds"];
-const ELECTION: [&str; 4] = [
-    "refused: no quorum",
-    "refused: not admitted",
-    "refused: the cluster has ended this node's session",
-    "unknown: ",
-];
 
 /// Decides whether a step of a long command is repeated. Repeating the step must be harmless.
 #[derive(Debug, Default)]
@@ -37,27 +27,26 @@ impl Retries {
         *self = Retries { has_succeeded: true, failing_since: None };
     }
 
-    /// Pauses and returns `true` if a step with this answer shall be repeated.
-    pub fn wait_after(&mut self, answer: &str) -> bool {
+    /// Pauses and returns `true` if a step with this failure shall be repeated.
+    pub fn wait_after(&mut self, failed: &Failed) -> bool {
         let now = Clock::new().now();
         let is_repeated =
-            self.passes(answer) && now.since(*self.failing_since.get_or_insert(now)) < PATIENCE;
+            self.passes(failed) && now.since(*self.failing_since.get_or_insert(now)) < PATIENCE;
         if is_repeated {
             thread::sleep(PAUSE);
         }
         is_repeated
     }
 
-    fn passes(&self, answer: &str) -> bool {
-        LOAD.iter()
-            .chain(ELECTION.iter().filter(|_| self.has_succeeded))
-            .any(|start| answer.starts_with(start))
+    fn passes(&self, failed: &Failed) -> bool {
+        let is_of_election = failed.cause == Cause::Election || failed.kind == FailureKind::Unknown;
+        failed.cause == Cause::Load || is_of_election && self.has_succeeded
     }
 }
 
 /// The steps of a long command at a node.
 pub(super) struct Steps<'c> {
-    node: &'c dyn Operate,
+    node: &'c Operator,
     is_caller_waiting: Awaited<'c>,
     retries: Retries,
     /// The most operations of one write.
@@ -69,7 +58,7 @@ pub(super) struct Steps<'c> {
 }
 
 impl<'c> Steps<'c> {
-    pub(super) fn new(node: &'c dyn Operate, is_caller_waiting: Awaited<'c>) -> Steps<'c> {
+    pub(super) fn new(node: &'c Operator, is_caller_waiting: Awaited<'c>) -> Steps<'c> {
         Steps {
             node,
             is_caller_waiting,
@@ -92,7 +81,7 @@ impl<'c> Steps<'c> {
             match done {
                 Err(error)
                     if (self.is_caller_waiting)()
-                        && self.retries.wait_after(&error.to_string()) => {}
+                        && self.retries.wait_after(&error.clone().into()) => {}
                 done => return done.inspect(|_| self.retries.succeeded()),
             }
         }
@@ -142,9 +131,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_texts_are_those_of_the_refusals() {
+    fn load_is_waited_out_and_an_election_only_after_a_success() {
         let passes = |refusal: Refusal| {
-            let answer = Error::from(refusal).to_string();
+            let answer = Failed::from(refusal);
             [false, true]
                 .map(|has_succeeded| Retries { has_succeeded, failing_since: None }.passes(&answer))
         };

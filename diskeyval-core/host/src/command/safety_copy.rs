@@ -10,9 +10,9 @@ use diskeyval_proto::Status;
 use diskeyval_proto::internal::{Lifetime, millis};
 use serde::{Deserialize, Serialize};
 
-use super::Operate;
-use super::operate::json;
+use super::Operator;
 use super::stream::export_line;
+use super::text::json;
 use crate::clock::since_1970;
 use crate::disk::deleted::{CopyFile, SafetyCopies};
 use crate::disk::open_directory::Access;
@@ -91,7 +91,7 @@ fn cluster_of(status: &Status) -> String {
 
 /// Returns the directory for a copy of these keys, or why there can be none.
 pub(super) fn find_room<'p>(
-    node: &dyn Operate,
+    node: &Operator,
     status: &Status,
     pairs: impl Iterator<Item = (Bytes, &'p [u8])>,
 ) -> Result<SafetyCopies, String> {
@@ -206,7 +206,7 @@ struct Line {
 
 impl Reader {
     /// Opens the copies of this cluster one by one, the newest first.
-    pub(super) fn all(node: &dyn Operate, status: &Status) -> impl Iterator<Item = Reader> {
+    pub(super) fn all(node: &Operator, status: &Status) -> impl Iterator<Item = Reader> {
         let copies = node.safety_copies().into_iter().flat_map(|deleted| deleted.list());
         copies.filter_map(|copy| {
             Reader::new(

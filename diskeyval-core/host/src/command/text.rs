@@ -1,6 +1,9 @@
 //! Formats arbitrary bytes as text in one line.
 
 use std::fmt::Write;
+use std::time::Duration;
+
+use diskeyval_proto::Timestamp;
 
 use diskeyval_proto::internal::needs_escape;
 pub use diskeyval_proto::text::escape;
@@ -15,12 +18,35 @@ pub fn has_escape(text: &str) -> bool {
 }
 
 /// Returns the bytes that [`name`] shows as exactly this text. So `C:\x64` is not taken for `C:d`.
-pub(super) fn printed(text: &str) -> Option<Vec<u8>> {
+pub fn printed(text: &str) -> Option<Vec<u8>> {
     named(text).filter(|bytes| name(bytes) == text)
 }
 
+/// Reads the JSON string with which a line begins, as [`quoted`] writes it. Returns its bytes, and
+/// its length in the line.
+pub fn first_string(line: &[u8]) -> Option<(Vec<u8>, usize)> {
+    let mut strings = serde_json::Deserializer::from_slice(line).into_iter::<String>();
+    Some((printed(&strings.next()?.ok()?)?, strings.byte_offset()))
+}
+
+/// Returns a value as JSON in one line.
+pub fn json(what: &impl serde::Serialize) -> String {
+    json_line(serde_json::to_string(what).expect("its maps have strings as keys"))
+}
+
+/// Returns a time as seconds with three decimals.
+pub fn seconds(time: Duration) -> String {
+    format!("{}.{:03}", time.as_secs(), time.subsec_millis())
+}
+
+/// Returns a date as RFC 3339 writes it. That has no year after 9999.
+pub fn date(date: Timestamp) -> String {
+    let last = Timestamp::from_millis(253_402_300_799_999);
+    humantime::format_rfc3339_millis(date.min(last).into()).to_string()
+}
+
 /// Returns bytes as a JSON string, as commands take a key.
-pub(super) fn quoted(bytes: &[u8]) -> String {
+pub fn quoted(bytes: &[u8]) -> String {
     json_line(serde_json::Value::from(name(bytes)).to_string())
 }
 

@@ -1,37 +1,22 @@
 //! `time`, and `finish-upgrade`, after which an upgraded cluster has one.
 
-use std::time::SystemTime;
-
 use diskeyval_proto::internal::{HIGHEST_LEVEL, OpExt};
-use diskeyval_proto::{Error, Op, Read, Refusal, Timestamp};
+use diskeyval_proto::{Error, Op, Read, Refusal};
 
-use super::{Arguments, Awaited, Operate, Response};
+use super::{Operator, Reply};
 
-pub(super) fn time(
-    node: &dyn Operate,
-    given: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
+pub(super) fn time(node: &Operator, resets: bool) -> Result<Reply, Error> {
     // Reading the time would raise the level, and a command that only looks must not.
     node.view_with(Read::Linearizable)?;
     if node.status()?.level < HIGHEST_LEVEL {
         let why = "it has no time, since it can still go back to 0.2.0: run `finish-upgrade` first";
         return Err(Refusal::NotYet { why: why.into() }.into());
     }
-    let op = if given.has("--reset") { Op::reset_time() } else { Op::now() };
-    let time = node.batch(op.into())?.time().unwrap_or_default();
-    // The format has no year after 9999.
-    let date = SystemTime::from(time).min(SystemTime::from(LAST_DATE));
-    Ok(format!("ok {} {}", time.as_millis(), humantime::format_rfc3339_millis(date)).into())
+    let op = if resets { Op::reset_time() } else { Op::now() };
+    Ok(Reply::Time(node.batch(op.into())?.time().unwrap_or_default()))
 }
 
-const LAST_DATE: Timestamp = Timestamp::from_millis(253_402_300_799_999);
-
-pub(super) fn finish_upgrade(
-    node: &dyn Operate,
-    _: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
+pub(super) fn finish_upgrade(node: &Operator) -> Result<Reply, Error> {
     // The leader checks the members. It knows nothing of observers, which would be cut off.
     let status = node.status()?;
     let is_old = |version: &String| version.starts_with("0.2.");
@@ -42,5 +27,5 @@ pub(super) fn finish_upgrade(
         );
         return Err(Refusal::NotYet { why }.into());
     }
-    node.batch(Op::now().into()).map(|_| format!("ok {HIGHEST_LEVEL}").into())
+    node.batch(Op::now().into()).map(|_| Reply::Level(HIGHEST_LEVEL.into()))
 }

@@ -15,10 +15,10 @@ use diskeyval_proto::internal::{Lifetime, OpExt};
 use diskeyval_proto::{Error, Expect, Op, Read, Refusal, Status};
 use serde::Serialize;
 
-use super::operate::json;
-use super::response::write_list;
 use super::retries::Steps;
-use super::{Arguments, Awaited, Operate, Response, text};
+use super::stream::list;
+use super::text::{self, json};
+use super::{Failed, Operator, Stream, Undoing};
 use crate::log::{self, info};
 
 /// How many deletions a refusal lists.
@@ -39,6 +39,7 @@ enum Fate {
     DeletedBefore,
 }
 
+/// All fates, in the order of their declaration.
 const FATES: [Fate; 7] = [
     Fate::Restored,
     Fate::RestoredWithTtl,
@@ -77,10 +78,10 @@ impl Step {
 
 /// What the operator has asked for, and what has been done.
 struct Undo<'u> {
-    node: &'u dyn Operate,
+    node: &'u Operator,
     status: Status,
     steps: Steps<'u>,
-    prefix: Vec<u8>,
+    prefix: Bytes,
     after: u64,
     /// Later updates are no part of the mistake.
     until: u64,
@@ -135,29 +136,19 @@ impl Undo<'_> {
     }
 }
 
-pub(super) fn undo(
-    node: &dyn Operate,
-    given: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
-    let (prefix, after, until) =
-        (given.bytes(0), given.number(1).unwrap_or_default(), given.number(2));
+pub(super) fn undo(node: &Operator, undoing: Undoing) -> Result<Stream, Failed> {
+    let Undoing { prefix, after, until, is_dry_run, overwrites, is_forced } = undoing;
     let mut steps = Steps::new(node, &|| true);
     let view = steps.repeat(|| node.view_with(Read::Linearizable))?;
     let revision = view.revision();
     if !(after..=revision).contains(&until.unwrap_or(revision)) {
-        return Ok(format!(
-            "refused: REVISION comes before UNTIL, and this cluster is at revision {revision}: \
-             check the numbers"
-        )
-        .into());
+        return Err(Failed::refused(format!(
+            "REVISION comes before UNTIL, and this cluster is at revision {revision}: check the \
+             numbers"
+        )));
     }
-    let summary = Summary {
-        dry_run: given.has("--dry-run"),
-        revision,
-        from_copy: false,
-        earlier_revision: None,
-    };
+    let summary =
+        Summary { dry_run: is_dry_run, revision, from_copy: false, earlier_revision: None };
     let mut undo = Undo {
         node,
         status: node.status()?,
@@ -165,8 +156,8 @@ pub(super) fn undo(
         prefix,
         after,
         until: after,
-        overwrites: given.has("--overwrite"),
-        is_forced: given.has("--force"),
+        overwrites,
+        is_forced,
         fates: BTreeMap::new(),
         summary,
     };
@@ -184,28 +175,20 @@ pub(super) fn undo(
                 text::quoted(&undo.prefix)
             )
         }
-        Err(error) if !undo.steps.may_have_written => return Err(error),
+        Err(error) if !undo.steps.may_have_written => return Err(error.into()),
         Err(error) => {
-            return Ok(text::one_line(&format!(
-                "unknown: only some keys are back: repeat the command ({error})"
-            ))
-            .into());
+            let why = format!("only some keys are back: repeat the command ({error})");
+            return Err(Failed::unknown(why));
         }
     }
     let Undo { fates, summary, .. } = undo;
-    Ok(Response::lazy(move |f| {
-        f.write_str(json(&summary).trim_end_matches('}'))?;
-        for fate in FATES {
-            write!(f, ",{}:", json(&fate))?;
-            write_list(
-                f,
-                ["[", "]"],
-                fates
-                    .iter()
-                    .filter(|(_, its)| **its == fate)
-                    .map(|(key, _)| json(&text::name(key))),
-            )?;
-        }
-        f.write_str("}")
-    }))
+    let mut keys = FATES.map(|fate| (fate, Vec::new()));
+    for (key, fate) in fates {
+        keys[fate as usize].1.push(key);
+    }
+    let lists = keys.into_iter().flat_map(|(fate, keys)| {
+        list(format!(",{}:[", json(&fate)), keys.into_iter().map(|key| text::quoted(&key)), "]")
+    });
+    let head = json(&summary).trim_suffix('}').to_owned();
+    Ok(Stream::of_json([head].into_iter().chain(lists).chain(["}".into()])))
 }

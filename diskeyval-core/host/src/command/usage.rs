@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use diskeyval_proto::internal::ViewExt;
-use diskeyval_proto::{Error, KeyRange, View};
+use diskeyval_proto::{KeyRange, View};
 use serde_json::{Value, json};
 
-use super::{Arguments, Awaited, Operate, Response, operate, text};
+use super::text;
 
 /// How many segments are shown.
 const SHOWN: usize = 30;
@@ -25,15 +25,7 @@ struct Segment {
     prefix: Reverse<Vec<u8>>,
 }
 
-pub(super) fn usage(
-    node: &dyn Operate,
-    given: &Arguments,
-    _: Awaited<'_>,
-) -> Result<Response, Error> {
-    Ok(operate::json(&of(&node.view()?, &given.bytes(0))).into())
-}
-
-fn of(view: &View, prefix: &[u8]) -> Value {
+pub(super) fn of(view: &View, prefix: &[u8]) -> Value {
     let (mut largest, mut keys, mut bytes) = (BinaryHeap::new(), 0, 0);
     let mut rank = |segment| {
         largest.push(Reverse(segment));

@@ -20,7 +20,7 @@ const MAX_COPIES: usize = 256;
 
 /// The safety copies of a node.
 #[derive(Clone, Debug)]
-pub struct SafetyCopies(Arc<DataDirectory>);
+pub(crate) struct SafetyCopies(Arc<DataDirectory>);
 
 /// The file of one safety copy.
 #[derive(Clone, Debug)]

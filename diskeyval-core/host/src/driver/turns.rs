@@ -26,6 +26,8 @@ use diskeyval_proto::{
     Error, Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
 };
 
+use diskeyval_proto::internal::RemoteCommand;
+
 pub use self::driven::Driven;
 pub use self::tickets::Tickets;
 use crate::clock::{Clock, TimeSource};
@@ -69,6 +71,11 @@ pub trait Adapter {
     /// input would be newer than `now`.
     fn expire(&mut self, now: Instant) {
         let _ = now;
+    }
+
+    /// Has a command of a remote client carried out, or ends those of a client that has left.
+    fn command(&mut self, conn: ConnId, command: Option<Box<RemoteCommand>>) {
+        let _ = (conn, command);
     }
 
     /// Performs an [`Effect::Dial`].
@@ -510,6 +517,7 @@ impl<R: Requester> Turns<R> {
                     }
                 }
                 Effect::Event(event) => self.events.push(event),
+                Effect::Command { conn, command } => adapter.command(conn, command),
                 Effect::Lease { handle, valid_until } => {
                     adapter.publish(|state| state.lease(handle, valid_until, &self.time));
                 }

@@ -166,3 +166,26 @@ impl Queue {
         }
     }
 }
+
+/// What a key of a queue is, with the id of its job.
+pub(crate) enum QueueKey<'k> {
+    /// With its date, if it has one.
+    Job(&'k [u8], Option<Timestamp>),
+    Claim(&'k [u8]),
+    Tries(&'k [u8]),
+    Dead(&'k [u8]),
+}
+
+impl QueueKey<'_> {
+    /// Reads a key after the prefix of its queue.
+    pub(crate) fn of(name: &[u8]) -> Option<QueueKey<'_>> {
+        let (kind, id) = name.split_at_checked(name.len().checked_sub(super::ID_DIGITS)?)?;
+        Some(match kind {
+            b"claims/" => QueueKey::Claim(id),
+            b"tries/" => QueueKey::Tries(id),
+            b"dead/" => QueueKey::Dead(id),
+            b"jobs/now/" => QueueKey::Job(id, None),
+            _ => QueueKey::Job(id, Some(search::date_of(name.strip_prefix(b"jobs/at/")?)?)),
+        })
+    }
+}

@@ -16,7 +16,8 @@ use std::time::Duration;
 use diskeyval_proto::{Config, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::command::{self, Operate};
+use crate::api::handle::Handle;
+use crate::command;
 use crate::error::StartError;
 use crate::log::{self, info};
 use crate::net::inbound::AcceptErrors;
@@ -59,7 +60,7 @@ impl Control {
                 let note = |error: &StartError| {
                     info!(
                         target: log::START, node = %config.node_id,
-                        "`diskeyval ctl` cannot reach this node: {error}"
+                        "the command `diskeyval` cannot reach this node: {error}"
                     );
                 };
                 Ok(Control::bind_at(&Path::new(&kept.dir).join(CONTROL_SOCKET), config)
@@ -86,22 +87,18 @@ impl Control {
         })
     }
 
-    /// Starts to answer commands, on its own threads. `node` returns `None` once the node has
-    /// ended.
+    /// Starts to answer commands, on its own threads.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
-    pub fn serve<N: Operate>(
-        &self,
-        node: impl Fn() -> Option<N> + Send + Sync + 'static,
-    ) -> Result<(), StartError> {
+    pub fn serve(&self, node: Handle) -> Result<(), StartError> {
         let failed = |source| StartError::io("serve the control socket", source);
         let listener = self.listener.try_clone().map_err(failed)?;
         let stopped = self.stopped.try_clone().map_err(failed)?;
         let (connections, name, longest) =
             (self.connections.clone(), self.name.clone(), self.longest);
-        let mut accept_errors = AcceptErrors::of("`diskeyval ctl`", self.node.clone());
-        let (node, socket) = (Arc::new(node), self.socket.clone());
+        let mut accept_errors = AcceptErrors::of("the command `diskeyval`", self.node.clone());
+        let socket = self.socket.clone();
         let accept = move || {
             while wait(&[&listener, &stopped], None) == Some(0) {
                 let (node, socket) = (node.clone(), socket.clone());
@@ -109,7 +106,7 @@ impl Control {
                     // The client may have closed the connection.
                     let _ = socket
                         .admit(connection.stream())
-                        .and_then(|()| Caller::new(connection, longest).serve(&*node));
+                        .and_then(|()| Caller::new(connection, node, longest).serve());
                     if connection.is_displaced() {
                         // This thread no longer counts against the limit, so a caller that does not
                         // read must not keep it.

@@ -36,7 +36,7 @@ pub enum Asked {
     /// It waits for the next turn.
     Queued,
     /// The handle has answered it, or refused it.
-    Answered(Answer),
+    Answered(Box<Answer>),
 }
 
 /// The results of a turn. The simulator empties the lists, and reuses them.
@@ -135,7 +135,7 @@ impl Driver {
         let mut pending = send(&handle, request.clone(), |answer| Some(Ok(answer)));
         if let Some(answer) = pending.try_take() {
             self.context.local_reads();
-            return Asked::Answered(answer.unwrap_or_else(|why| request.refused(why)));
+            return Asked::Answered(Box::new(answer.unwrap_or_else(|why| request.refused(why))));
         }
         self.shared().inbox.edit(|messages| {
             if let Some(InboxMessage::Request { reply, .. }) = messages.last_mut() {

@@ -45,6 +45,8 @@ pub(super) struct Nodes {
     /// How many attempts have failed since a node has said welcome.
     failures: u32,
     max_pause: Duration,
+    /// The addresses of the other members are not learned.
+    pub(super) has_only_given: bool,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -96,6 +98,7 @@ impl Nodes {
             dials: 0,
             failures: 0,
             max_pause: MAX_PAUSE,
+            has_only_given: false,
         }
     }
 
@@ -133,7 +136,8 @@ impl Nodes {
         });
         for (member, address) in members {
             let learned = self.known.iter().filter(|known| !known.is_given).count();
-            if learned < MOST_LEARNED && self.known.iter().all(|known| known.address != address) {
+            let has_room = learned < MOST_LEARNED && !self.has_only_given;
+            if has_room && self.known.iter().all(|known| known.address != address) {
                 self.known.push(Known::new(address.clone(), false));
             }
             self.known_at(&address).for_each(|known| known.member = Some(member.clone()));

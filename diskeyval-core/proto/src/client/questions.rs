@@ -1,5 +1,5 @@
 //! What a client has asked and does not change anything: reads, scans and watches. They are asked
-//! again until there is an answer.
+//! again until there is an answer. A command is the exception.
 //!
 //! A node keeps the state of a scan for its next page, on this connection only. At another node,
 //! what the client reads to its end begins again. A scan of which the program reads one page after
@@ -24,8 +24,8 @@ use crate::requests::{PendingRequests, check_bounds, check_part};
 use crate::transport::client_wire::{MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, PartOfScan, Release};
 use crate::types::{
-    ClientKey, ClusterId, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery, Refusal,
-    Ticket, Update, Versioned, millis,
+    ClientKey, ClusterId, Doubt, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery,
+    Refusal, Ticket, Update, Versioned, millis,
 };
 
 /// The most questions at once.
@@ -36,6 +36,9 @@ const WAY_BACK: Duration = Duration::from_secs(1);
 
 /// The time for each page of the keys that a watch reads after a gap.
 const PAGE_WITHIN: Duration = Duration::from_secs(10);
+
+/// The deadline of a command that was sent. The node has its own time limits.
+const NO_DEADLINE: Instant = Instant::MAX;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Questions {
@@ -80,6 +83,8 @@ enum What {
     Gap(Watch, AllPages),
     /// The status of the node.
     Status,
+    /// A command for the driver of the node. It may have any effect, so it is sent only once.
+    Command(Bytes),
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -145,6 +150,9 @@ impl What {
             What::Get(key, _) => return check_key(key),
             What::Keys(keys, ..) => return keys.iter().try_for_each(check_key),
             What::Status => return Ok(()),
+            What::Command(request) => {
+                return check_part("command", request.len(), MOST_LOOKED_UP_BYTES);
+            }
             What::Page(scan, _) => &scan.range,
             What::Count(pages) | What::View(pages) => &pages.scan.range,
             What::Watch(watch) | What::Gap(watch, _) => &watch.range,
@@ -181,6 +189,7 @@ impl What {
                 });
             }
             What::Status => return Some(ClientQuestion::Status),
+            What::Command(request) => return Some(ClientQuestion::Command(request.clone())),
             What::Watch(watch) => {
                 let (range, after) = ((&watch.range).into(), watch.after.into());
                 return Some(ClientQuestion::Watch { range, after });
@@ -204,7 +213,7 @@ impl What {
 
     /// Returns `true` if a node can answer at once.
     fn is_read(&self) -> bool {
-        !matches!(self, What::Watch(Watch { waits: true, .. }))
+        !matches!(self, What::Watch(Watch { waits: true, .. }) | What::Command(_))
     }
 
     /// Returns `true` for a linearizable read and for a lease read.
@@ -217,7 +226,7 @@ impl What {
         match self {
             What::Get(_, read) | What::Keys(_, _, read) | What::Page(_, read) => Some(*read),
             What::Count(pages) | What::View(pages) => Some(pages.read),
-            What::Watch(_) | What::Gap(..) | What::Status => None,
+            What::Watch(_) | What::Gap(..) | What::Status | What::Command(_) => None,
         }
     }
 
@@ -228,6 +237,7 @@ impl What {
             What::Page(..) | What::Count(_) => |error| Answer::Scanned(Err(error)),
             What::Keys(..) => |error| Answer::LookedUp(Err(error)),
             What::Status => |error| Request::Status.refused(error),
+            What::Command(_) => |error| Answer::Command(Err(error)),
             What::View(_) => |error| Answer::Viewed(Err(error)),
             What::Watch(_) | What::Gap(..) => |error| Answer::Watched(Err(error)),
         }
@@ -268,6 +278,7 @@ impl What {
                 }
                 Break(Answer::LookedUp(Ok(found)))
             }
+            (What::Command(_), ClientReply::Command(reply)) => Break(Answer::Command(Ok(reply))),
             (What::Status, reply) => Break(Answer::Status(Box::new(reply.status()?))),
             (What::Page(scan, _), reply) => {
                 Break(Answer::Scanned(Ok(Box::new(page(&scan, reply, connection)?))))
@@ -412,6 +423,7 @@ impl Questions {
                 What::Watch(Watch { range, after, with_keys, waits })
             }
             Request::Status => What::Status,
+            Request::Command(request) => What::Command(request),
             Request::LookUp(mut keys, ranges, read) => match fitting_keys(&keys, &ranges) {
                 Ok(count) => {
                     keys.truncate(count);
@@ -444,6 +456,7 @@ impl Questions {
             | Request::Journal(_)
             | Request::Survey(_)
             | Request::ReplyToSurvey(..)
+            | Request::ReplyToCommand(..)
             | Request::Discovered { .. }
             | Request::OwnAddress(_) => return Err(request),
         };
@@ -476,8 +489,37 @@ impl Questions {
         Some(question)
     }
 
+    /// Ends the command that was sent, since its connection is lost.
+    pub(super) fn end_sent_command(&mut self, requests: &mut PendingRequests) {
+        let waiting = self.deadlines.range((NO_DEADLINE, 0)..).map(|(_, number)| *number);
+        let is_command = |number: &u64| matches!(self.open[number].what, What::Command(_));
+        for number in waiting.filter(is_command).collect::<Vec<_>>() {
+            if let Some(Question { ticket, .. }) = self.take(number) {
+                requests.answer(ticket, Answer::Command(Err(Error::Unknown(Doubt::LinkLost))));
+            }
+        }
+    }
+
+    /// Prepares a command to be sent now. Returns `false` if the node cannot take it.
+    fn send_command(
+        &mut self,
+        number: u64,
+        release: Release,
+        requests: &mut PendingRequests,
+    ) -> bool {
+        let Some(question) = self.take(number) else { return false };
+        if release == Release::Previous {
+            let why = "its node runs 0.2.0: upgrade that, or use the command on its machine".into();
+            requests.answer(question.ticket, Answer::Command(Err(Refusal::NotYet { why }.into())));
+            return false;
+        }
+        self.put(number, Question { deadline: NO_DEADLINE, ..question });
+        true
+    }
+
     /// There is another connection. The node at its other end knows of no question.
-    pub(super) fn repeat_all(&mut self) {
+    pub(super) fn repeat_all(&mut self, requests: &mut PendingRequests) {
+        self.end_sent_command(requests);
         self.connection = self.connection.next();
         self.rejected.clear();
         self.pages = Pages::default();
@@ -493,6 +535,12 @@ impl Questions {
     ) -> Option<ClientMessage> {
         loop {
             let number = self.pages.release().or_else(|| self.to_send.pop_front())?;
+            let is_command = |question: &Question| matches!(question.what, What::Command(_));
+            if self.open.get(&number).is_some_and(is_command)
+                && !self.send_command(number, release, requests)
+            {
+                continue;
+            }
             let Some(question) = self.open.get_mut(&number) else { continue };
             if let Some(what) = question.what.to_ask(self.connection, release) {
                 let nth = match what {
@@ -560,6 +608,12 @@ impl Questions {
                 requests.metrics.read_barriers_failed += u64::from(what.needs_quorum());
                 Break(failed(why.into()))
             }
+            Err(Failure::Unable(why)) if matches!(what, What::Command(_)) => {
+                Break(failed(why.into()))
+            }
+            Err(Failure::Unknown) if matches!(what, What::Command(_)) => {
+                Break(failed(Error::Unknown(Doubt::LinkLost)))
+            }
             Err(Failure::Unknown | Failure::Unable(_)) => {
                 self.put(number, Question { ticket, deadline, held_since, what });
                 self.rejected.push(number);
@@ -588,7 +642,8 @@ impl Questions {
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.deadlines.first().map(|(at, _)| *at).into_iter().chain(self.again_at).min()
+        let first = self.deadlines.first().map(|(at, _)| *at).filter(|at| *at != NO_DEADLINE);
+        first.into_iter().chain(self.again_at).min()
     }
 
     pub(super) fn has_expired(&self) -> bool {
@@ -617,6 +672,7 @@ impl Questions {
 
     /// Ends all questions, because the client stops.
     pub(super) fn close(&mut self, requests: &mut PendingRequests) {
+        self.end_sent_command(requests);
         for question in mem::take(&mut self.open).into_values() {
             requests.answer(question.ticket, question.what.failed()(Refusal::Stopped.into()));
         }

@@ -12,7 +12,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Address, Secret, Tls, TlsFiles, default};
-use crate::types::{ConfigError, NodeId};
+use crate::types::{ConfigError, KeyRange, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
 ///
@@ -42,6 +42,10 @@ pub struct ClientAccess {
     /// The client changes nothing. Default: false.
     #[serde(default)]
     pub read_only: bool,
+    /// The client may use all keys, and administer the node by the command `diskeyval`. Default:
+    /// false.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub admin: bool,
 }
 
 impl ClientAccess {
@@ -50,8 +54,12 @@ impl ClientAccess {
     /// # Errors
     /// [`ConfigError::BadClientName`] if no client can have this name.
     pub fn to_write(name: &str) -> Result<ClientAccess, ConfigError> {
-        let access =
-            ClientAccess { name: name.to_string(), prefix: String::new(), read_only: false };
+        let access = ClientAccess {
+            name: name.to_string(),
+            prefix: String::new(),
+            read_only: false,
+            admin: false,
+        };
         access.check().map(|()| access)
     }
 
@@ -63,6 +71,17 @@ impl ClientAccess {
         Ok(ClientAccess { read_only: true, ..ClientAccess::to_write(name)? })
     }
 
+    /// Allows a client to read and write all keys, and to administer the node by the command
+    /// `diskeyval`: to take backups, to change the members, and to stop it.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadClientName`] if no client can have this name, and
+    /// [`ConfigError::BadAdmin`] for `*`.
+    pub fn to_administer(name: &str) -> Result<ClientAccess, ConfigError> {
+        let access = ClientAccess { admin: true, ..name.parse()? };
+        access.check().map(|()| access)
+    }
+
     /// Allows only keys that begin with this.
     #[must_use]
     pub fn prefix(self, prefix: &str) -> ClientAccess {
@@ -70,7 +89,15 @@ impl ClientAccess {
     }
 
     pub(super) fn check(&self) -> Result<(), ConfigError> {
+        if self.admin && (self.name == "*" || self.read_only || !self.prefix.is_empty()) {
+            return Err(ConfigError::BadAdmin);
+        }
         if self.name == "*" { Ok(()) } else { check_name(&self.name) }
+    }
+
+    /// Returns `true` if all keys of a range have the prefix.
+    pub(crate) fn covers(&self, range: &KeyRange) -> bool {
+        range.is_within(&KeyRange::prefix(self.prefix.clone()))
     }
 
     /// Returns `true` if this is about the client with this name.
@@ -169,6 +196,10 @@ pub struct ClientConfig {
     /// must not use an instance at the same time**: each would end the session of the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
+    /// The client never moves to another member. That is for commands about one node.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub has_only_given_nodes: bool,
 }
 
 impl ClientConfig {
@@ -186,6 +217,7 @@ impl ClientConfig {
             secret: None,
             timeout: default::proposal_timeout(),
             instance: None,
+            has_only_given_nodes: false,
         })
     }
 
@@ -263,6 +295,7 @@ impl ClientConfig {
             name: NodeId::new(&self.name)?,
             instance: self.instance.clone(),
             process: None,
+            has_only_given_nodes: self.has_only_given_nodes,
             timeout: self.timeout,
             nodes: self.nodes.clone(),
             session_ttl,
@@ -281,6 +314,7 @@ pub struct ClientSettings {
     pub(crate) nodes: Vec<Address>,
     /// How long the cluster remembers the writes of a client from which nothing is heard.
     pub(crate) session_ttl: Duration,
+    pub(crate) has_only_given_nodes: bool,
     pub(crate) timeout: Duration,
 }
 

@@ -5,6 +5,7 @@
 //! it, and so it is applied once, even if the client has sent it by other nodes before
 //! (`kv/clients.rs`).
 
+mod commands;
 mod permissions;
 mod scans;
 mod sessions;
@@ -32,6 +33,7 @@ use crate::types::{
     Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Measured, Op, OpResult, Operations,
     Payload, RangeQuery, Refusal, Tally, Update, Write,
 };
+use commands::Commands;
 use scans::{KeptScans, NoRoom, ScanStage};
 use sessions::without_lease;
 
@@ -60,6 +62,7 @@ pub(super) struct Clients {
     /// The bytes that the keys of all pending reads of several keys take.
     key_bytes: usize,
     scans: KeptScans,
+    pub(super) commands: Commands,
     /// How long the requests of clients took, for the status.
     pub(super) latencies: Latencies,
     /// Statistics by name: of remote clients (index 0), and of observers (index 1).
@@ -327,6 +330,12 @@ impl Clients {
                 let deadline = server.now + Duration::from_millis(within).min(MAX_REQUEST_TIMEOUT);
                 server.requests.batch_of_client(asker, operations, deadline);
             }
+            ClientMessage::Ask { question, what: ClientQuestion::Command(request), .. } => {
+                match self.commands.receive(conn, question, request, server) {
+                    Ok(effect) => server.transport.push_effect(effect),
+                    Err(failure) => server.answer(conn, question, Err(failure)),
+                }
+            }
             ClientMessage::Ask { question, within, seen, what } => {
                 match self.request_for_question(conn, question, seen, what, server) {
                     Ok((asker, request)) => {
@@ -384,6 +393,7 @@ impl Clients {
             ClientQuestion::Get { .. }
             | ClientQuestion::Watch { .. }
             | ClientQuestion::Status
+            | ClientQuestion::Command(_)
             | ClientQuestion::Keys { .. }
             | ClientQuestion::Listings { .. }
             | ClientQuestion::Reads { .. } => None,
@@ -429,6 +439,7 @@ impl Clients {
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
             ClientQuestion::Status => Request::Status,
+            ClientQuestion::Command(_) => unreachable!("`receive` passes it to the driver"),
         };
         let key_bytes = match &request {
             Request::LookUp(keys, ranges, _) => {

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 /// What a replica without permission says.
 pub(crate) const NEEDS_INIT: &str = "this replica has found no cluster, and starts none by \
                                      itself. If there was one, bring its volumes back, or start \
-                                     from a backup with `diskeyval ctl init --from FILE`. For a \
-                                     new one, run `diskeyval ctl init` once, or call \
-                                     `node.init()`; `ctl` needs a directory, or the option \
+                                     from a backup with `diskeyval init --from FILE`. For a \
+                                     new one, run `diskeyval init` once, or call \
+                                     `node.init()`; the command needs a directory, or the option \
                                      `control`";
 
 /// What a node tells the others about its part in the start of a cluster.

@@ -74,6 +74,8 @@ impl Request {
     pub(crate) fn needs(&self) -> Needs {
         match self {
             Request::View
+            | Request::Command(_)
+            | Request::ReplyToCommand(..)
             | Request::Status
             | Request::Stop
             | Request::Leave
@@ -131,6 +133,7 @@ impl Request {
             | Request::Restore { .. }
             | Request::Init
             | Request::InitFrom { .. }
+            | Request::Command(_)
             | Request::Snapshot => true,
             Request::Get { .. }
             | Request::View
@@ -142,6 +145,7 @@ impl Request {
             | Request::Journal(_)
             | Request::Survey(_)
             | Request::ReplyToSurvey(..)
+            | Request::ReplyToCommand(..)
             | Request::LookUp(..)
             | Request::Status
             | Request::RenewLinks
@@ -170,6 +174,7 @@ impl Request {
             Request::Watch { .. } => Answer::Watched(Err(why)),
             Request::LookUp(..) => Answer::LookedUp(Err(why)),
             Request::Journal(_) => Answer::Journal(Err(why)),
+            Request::Command(_) | Request::ReplyToCommand(..) => Answer::Command(Err(why)),
             Request::Survey(_) | Request::ReplyToSurvey(..) => Answer::Surveyed(Err(why)),
             // Only a client refuses a status, if no node tells it one.
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),

@@ -55,7 +55,10 @@ impl Machine {
                     || Lookup::Found(Versioned { value: Bytes::new(), revision: found.revision });
                 pairs.push((key, if *keys_only { without_value() } else { with_value(found) }));
             }
-            ranges.push(RangeLookup { count: count_range(self.map(), self.level(), range) as u64, pairs });
+            ranges.push(RangeLookup {
+                count: count_range(self.map(), self.level(), range) as u64,
+                pairs,
+            });
         }
         Ok(Lookups { revision: self.applied().0, keys, ranges })
     }

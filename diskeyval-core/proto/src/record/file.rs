@@ -85,7 +85,7 @@ pub struct BadRecording {
 impl BadRecording {
     fn none() -> BadRecording {
         BadRecording::new(
-            "it is no recording: `ctl record FILE` and `node --record DIR` write recordings",
+            "it is no recording: `record FILE` and `node --record DIR` write recordings",
         )
     }
 

@@ -95,6 +95,8 @@ pub(super) enum RecordedRequest<'i> {
     ReplyToSurvey(u64, Bytes),
     /// A `Restore` with its revision, or else an `InitFrom`, that has another wait for locks.
     WithLockWait(Vec<Bytes>, Option<u64>, Duration),
+    Command(Bytes),
+    ReplyToCommand(ConnId, Bytes),
 }
 
 fn chunks_of(backup: &Backup) -> Vec<Bytes> {
@@ -210,6 +212,10 @@ impl<'i> RecordedRequest<'i> {
                 RecordedRequest::Watch(Cow::Borrowed(range), after.parts(), *with_keys)
             }
             Request::Status => RecordedRequest::Status,
+            Request::Command(line) => RecordedRequest::Command(line.clone()),
+            Request::ReplyToCommand(conn, reply) => {
+                RecordedRequest::ReplyToCommand(*conn, reply.clone())
+            }
             Request::Snapshot => RecordedRequest::Snapshot,
             Request::TransferLeadership { to } => RecordedRequest::TransferLeadership(to.clone()),
             Request::ChangeMembers { change } => {
@@ -282,6 +288,8 @@ impl<'i> RecordedRequest<'i> {
                 with_keys,
             },
             RecordedRequest::Status => Request::Status,
+            RecordedRequest::Command(line) => Request::Command(line),
+            RecordedRequest::ReplyToCommand(conn, reply) => Request::ReplyToCommand(conn, reply),
             RecordedRequest::Snapshot => Request::Snapshot,
             RecordedRequest::TransferLeadership(to) => Request::TransferLeadership { to },
             RecordedRequest::ChangeMembers(change) => {

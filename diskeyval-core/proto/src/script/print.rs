@@ -46,12 +46,14 @@ pub(super) fn answer(answer: &Answer) -> String {
         | Answer::Backup(Err(error))
         | Answer::Journal(Err(error))
         | Answer::Surveyed(Err(error))
+        | Answer::Command(Err(error))
         | Answer::LookedUp(Err(error))
         | Answer::Watched(Err(error)) => error.to_string(),
         Answer::LeasesSpared(are_contested) => {
             if *are_contested { "spared" } else { "spared, uncontested" }.into()
         }
         Answer::LookedUp(Ok(found)) => format!("{} keys", found.keys.len()),
+        Answer::Command(Ok(reply)) => format!("{} bytes", reply.len()),
         Answer::Surveyed(Ok(replies)) => format!("{} replies", replies.len()),
         Answer::Journal(Ok(page)) => format!("{} steps", page.steps.len()),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),

@@ -300,7 +300,7 @@ impl World {
                 self.process(name).inbox.extend(inputs);
             }
             Effect::Answer { answer: Answer::View(view), .. } => self.view = Some(view),
-            Effect::Answer { answer: Answer::Status(_), .. } => {}
+            Effect::Answer { answer: Answer::Status(_), .. } | Effect::Command { .. } => {}
             Effect::Answer { ticket, answer } => {
                 self.say(format!("{name} answers {}: {}", ticket.0, print::answer(&answer)));
             }

@@ -97,7 +97,7 @@ impl ClientMessage {
                 ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
-                ClientReply::Status(status) => status.len(),
+                ClientReply::Status(bytes) | ClientReply::Command(bytes) => bytes.len(),
                 ClientReply::PreviousStatus(status) => status.bytes(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Reads { keys, ranges, .. } => keys.bytes.len() + ranges.bytes.len(),
@@ -160,6 +160,8 @@ pub(crate) enum ClientQuestion {
         ranges: Vec<(PartOfRange, bool)>,
         read: Consistency,
     },
+    /// A line of the control socket, or nothing for the next part of its answer. Version 9.
+    Command(Bytes),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -225,6 +227,8 @@ pub(crate) enum ClientReply {
     },
     /// Still encoded, as a [`Packed`] list is (`sent_status.rs`).
     Status(Bytes),
+    /// A part of the answer to a command. Version 9.
+    Command(Bytes),
 }
 
 impl ClientReply {

@@ -435,6 +435,11 @@ impl Transport {
         self.clients.redirect = members.map(with_address);
     }
 
+    /// Passes something that a client has sent to the driver.
+    pub(crate) fn push_effect(&mut self, effect: Effect) {
+        self.effects.push_back(effect);
+    }
+
     /// A client has left.
     pub(super) fn client_closed(&mut self, conn: ConnId) {
         if self.clients.links.remove(&conn).is_some() {

@@ -414,7 +414,7 @@ impl fmt::Display for Damage {
 }
 
 /// The way from a node that runs alone to a cluster.
-const GROW: &str = "To take the keys of a node that runs alone to a cluster, run `diskeyval ctl \
+const GROW: &str = "To take the keys of a node that runs alone to a cluster, run `diskeyval \
                     backup FILE` at that node, and `diskeyval restore --from FILE --id n1 --data \
                     DIR` into a new directory";
 
@@ -598,6 +598,8 @@ pub enum ConfigError {
     NoRedis,
     /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
     NoTls12,
+    /// The rule for an administrator has `*` as its name, a prefix, or `read_only`.
+    BadAdmin,
     /// `alone` is set beside discovery or peers.
     #[non_exhaustive]
     AloneInCluster {
@@ -685,6 +687,10 @@ impl fmt::Display for ConfigError {
                 f,
                 "the prefix in `{name}=` is empty, which would allow all keys: is a variable not \
                  set? To allow all keys, give `{name}`"
+            ),
+            ConfigError::BadAdmin => f.write_str(
+                "an administrator reads and changes all keys: give it its own name, and neither \
+                 `*`, a prefix nor `readOnly`",
             ),
             ConfigError::NoRedis => f.write_str(
                 "this program has no port for Redis clients: build it with the feature `redis` of \

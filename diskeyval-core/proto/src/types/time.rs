@@ -16,6 +16,9 @@ impl Instant {
     /// Zero of the clock.
     pub const ZERO: Instant = Instant(0);
 
+    /// A moment that never comes.
+    pub(crate) const MAX: Instant = Instant(u64::MAX);
+
     /// Creates an instant from nanoseconds since zero.
     pub const fn from_nanos(nanos: u64) -> Instant {
         Instant(nanos)

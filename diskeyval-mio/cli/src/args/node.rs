@@ -12,7 +12,7 @@ milliseconds or like 10s.
 The node prints `ready HOST:PORT` on stderr. It takes the commands of `diskeyval ctl --help` at a
 prompt, or one a line on stdin. `quit`, SIGINT and SIGTERM stop it in order, a second Ctrl-C at
 once. SIGHUP reloads secrets and certificates. `diskeyval --help` lists the exit codes.
-The nodes of a new cluster wait until `diskeyval ctl init` is run at one of them.
+The nodes of a new cluster wait until `diskeyval init` is run at one of them.
 
 Examples:
   diskeyval node --discover app.internal:8050 --secret-file secret --data data

@@ -1,4 +1,4 @@
-//! Variables for the flags that configure no node, such as `DISKEYVAL_DATA` for `ctl --data`.
+//! Variables for the flags that configure no node, such as `DISKEYVAL_DATA` for `get --data`.
 //! `config.rs` reads those that do.
 //!
 //! Only names of options are read. No option has the name of a variable that Kubernetes makes of a
@@ -7,12 +7,12 @@
 use std::ffi::OsString;
 
 use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, ArgMatches, Command};
+use clap::{Arg, ArgAction, Command};
 use diskeyval_host::options::{NodeOption, values, variables};
 
 /// The subcommands whose options describe a node or the way to it. `demo --data` must not get the
 /// directory of a real node.
-const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
+const SUBCOMMANDS: [&str; 3] = ["node", "restore", "recover"];
 
 /// Each time, somebody has to type these.
 const NEVER: [&str; 4] = ["accept-data-loss", "from", "above", "lock-wait"];
@@ -38,7 +38,7 @@ pub(super) fn add(
     mut words: Vec<OsString>,
     variable: impl Fn(&str) -> Option<OsString>,
 ) -> (Vec<OsString>, Used) {
-    let mut used = Used(Vec::new());
+    let used = Used(Vec::new());
     let mut command = command.clone().ignore_errors(true);
     command.build();
     let matches = command.clone().try_get_matches_from(&words).unwrap_or_default();
@@ -48,49 +48,55 @@ pub(super) fn add(
     else {
         return (words, used);
     };
-    let mut added: Vec<OsString> = Vec::new();
-    for arg in
-        subcommand.get_arguments().filter(|arg| arg.is_global_set() || SUBCOMMANDS.contains(&name))
-    {
-        let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help")
-        else {
-            continue;
-        };
-        let mut of_node = NodeOption::all().map(NodeOption::name);
-        if name == "node" && of_node.any(|option| option == long) {
-            continue;
-        }
-        let variable_name = variables::name_of(long);
-        let Some(value) = variable(&variable_name)
-            .filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
-        else {
-            continue;
-        };
-        // The environment of a node has both, and its control socket is then not in its directory.
-        let is_replaced = (name, long) == ("ctl", "data")
-            && variable("DISKEYVAL_CONTROL").is_some_and(|path| !path.is_empty());
-        if !is_replaced && !is_overridden(subcommand, given, arg) {
-            added.extend(options(arg, long, value));
-            used.0.push((format!("--{long}"), variable_name));
-        }
-    }
+    let is_wanted = |arg: &&Arg| {
+        let is_of_node = NodeOption::all().any(|option| arg.get_long() == Some(option.name()));
+        (arg.is_global_set() || SUBCOMMANDS.contains(&name)) && !(name == "node" && is_of_node)
+    };
+    let is_typed = |arg: &&Arg| {
+        given.ids().any(|id| id == arg.get_id())
+            && given.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
+    };
+    let typed = Vec::from_iter(subcommand.get_arguments().filter(is_typed));
+    let (added, used) =
+        of_options(subcommand, subcommand.get_arguments().filter(is_wanted), &typed, variable);
     words.splice(place + 1..=place, added);
     (words, used)
 }
 
-/// Returns `true` if the command line has this option, or one that excludes it.
-fn is_overridden(subcommand: &Command, given: &ArgMatches, arg: &Arg) -> bool {
+/// Returns the words that variables give for these options of a command, unless a typed option is
+/// the same, or excludes it.
+pub(super) fn of_options<'c>(
+    command: &Command,
+    wanted: impl Iterator<Item = &'c Arg>,
+    typed: &[&Arg],
+    variable: impl Fn(&str) -> Option<OsString>,
+) -> (Vec<OsString>, Used) {
+    let (mut added, mut used) = (Vec::new(), Used(Vec::new()));
+    let given = |name: &str| {
+        variable(name).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty())
+    };
     let excludes = |one: &Arg, other: &Arg| {
-        !one.is_global_set() && subcommand.get_arg_conflicts_with(one).contains(&other)
+        !one.is_global_set() && command.get_arg_conflicts_with(one).contains(&other)
     };
-    let is_given = |other: &&Arg| {
-        given.ids().any(|id| id == other.get_id())
-            && given.value_source(other.get_id().as_str()) == Some(ValueSource::CommandLine)
-    };
-    subcommand
-        .get_arguments()
-        .filter(is_given)
-        .any(|other| other == arg || excludes(other, arg) || excludes(arg, other))
+    for arg in wanted {
+        let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help")
+        else {
+            continue;
+        };
+        let name = variables::name_of(long);
+        let Some(value) = given(&name) else { continue };
+        // The environment of a node has both, and its control socket is then not in its directory.
+        let is_replaced = long == "data"
+            && command.get_arguments().any(|other| other.get_id() == "connect")
+            && given("DISKEYVAL_CONTROL").is_some();
+        let is_overridden =
+            typed.iter().any(|other| *other == arg || excludes(other, arg) || excludes(arg, other));
+        if !is_replaced && !is_overridden {
+            added.extend(options(arg, long, value));
+            used.0.push((format!("--{long}"), name));
+        }
+    }
+    (added, used)
 }
 
 /// Returns the words that give an option this value.
@@ -129,14 +135,10 @@ mod tests {
     #[test]
     fn the_command_line_overrides_variables() {
         for (variables, line, expected) in [
-            ("DISKEYVAL_DATA=d", "ctl set --data 1", "ctl --data=d set --data 1"),
-            ("DISKEYVAL_DATA=d", "ctl --data e status", "ctl --data e status"),
-            ("DISKEYVAL_DATA=d", "ctl --control c status", "ctl --control c status"),
-            ("DISKEYVAL_DATA=d;DISKEYVAL_CONTROL=c", "ctl status", "ctl --control=c status"),
+            ("DISKEYVAL_DATA=d", "recover", "recover --data=d"),
+            ("DISKEYVAL_DATA=d", "recover --data e", "recover --data e"),
             ("DISKEYVAL_DATA=d;DISKEYVAL_LOG=off", "demo", "demo --log=off"),
             ("DISKEYVAL_DATA= ;DISKEYVAL_LOG=off", "--log info node", "--log info node"),
-            ("DISKEYVAL_CONNECT=h:1,\n h:2", "client", "client --connect=h:1 --connect=h:2"),
-            ("DISKEYVAL_CERTS=c", "client --cert a", "client --cert a"),
             ("DISKEYVAL_ACCEPT_DATA_LOSS=true", "recover", "recover"),
         ] {
             assert_eq!(with(variables, line), expected, "{variables}");

@@ -7,7 +7,7 @@ use std::io::{self, Read, Seek};
 use std::path::Path;
 use std::time::Duration;
 
-use diskeyval_host::command::{Piece, write_export_line};
+use diskeyval_host::command::{Piece, Reply, write_export_line};
 use diskeyval_host::{io_error_text, verify_backup};
 use diskeyval_mio::{BackupError, Bytes, KeyRange};
 use diskeyval_proto::internal::{BackupPair, BackupPairs};
@@ -36,7 +36,7 @@ pub(super) fn run(path: &Path, prefix: &[u8], to: &str) -> Result<(), Failure> {
             })?,
             None => export.next_lines().map_err(failed_check)?,
         };
-        Ok(chunk.map_or_else(|| Piece::Answer(format!("ok {}", export.written)), Piece::Chunk))
+        Ok(chunk.map_or_else(|| Piece::End(Ok(Reply::Sent(export.written as u64))), Piece::Chunk))
     };
     save_stream(next_piece, to)?;
     for (keys, why) in

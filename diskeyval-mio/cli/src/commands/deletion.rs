@@ -1,133 +1,161 @@
-//! Says whether and how a `delete --prefix` can be undone. That goes to stderr, since scripts read
+//! `delete --prefix`, and whether and how it can be undone. That goes to stderr, since scripts read
 //! the answer.
 
-use diskeyval_host::command::{Call, prefix_of_locks};
-use serde_json::Value;
+use diskeyval_host::command::{
+    Answer, Cause, Changes, Command, Failed, FailureKind, Listing, Page, Reply, Span,
+    prefix_of_locks, text,
+};
+use diskeyval_mio::Bytes;
 
 use super::files::report_spared;
-use super::{Source, Target};
+use super::output::{conclude, report};
+use super::{Place, Source, Target, listing};
+use crate::args::Program;
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::Progress;
 use crate::terminal::for_shell;
 
-pub(super) struct Deletion {
-    prefix: Vec<u8>,
+struct Deletion {
+    prefix: Bytes,
     /// A revision from just before.
-    before: String,
+    before: u64,
     /// The directory of the safety copy.
     copy: Option<String>,
 }
 
-/// Warns if a deletion will have no copy. Returns `None` for other commands, and if the cluster
-/// does not serve, which the deletion is going to say.
-pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Deletion>, Failure> {
-    let prefix = if call.given.row.form.starts_with("delete --prefix") {
-        call.given.bytes(0)
-    } else {
-        return Ok(None);
+pub(super) fn run(
+    target: &mut dyn Target,
+    command: &Command,
+    source: Source,
+) -> Result<(), Failure> {
+    let &Command::DeletePrefix { ref prefix, mut saves_copy, is_dry_run } = command else {
+        unreachable!("the caller has matched it");
     };
-    let Some(page) = first_page(target, &prefix)? else { return Ok(None) };
-    let mut copy = None;
-    if !call.given.has("--no-copy") && !page["pairs"][0].is_null() {
-        let answer = target.locate_copy(&prefix)?;
-        copy = answer.strip_prefix("ok ").map(String::from);
-        if copy.is_none() {
-            let why = answer.trim_prefix("refused: ");
-            log::warning(&format!(
-                "this deletion has no safety copy, so it cannot be undone once it exceeds or \
-                 leaves the history (`historyBytes`): {why}"
-            ));
+    let page = first_page(target, prefix)?.map_err(|failed| report(&failed))?;
+    let (has_keys, mut copy) = (!page.pairs.is_empty(), None);
+    let is_remote = matches!(target.place(), Place::Cluster(_));
+    if saves_copy && (has_keys || is_remote) {
+        match target.ask(&Command::LocateCopy { prefix: prefix.clone() })? {
+            Ok(reply) => copy = if let Reply::Directory(path) = reply { Some(path) } else { None },
+            Err(failed) => {
+                // Only an administrator gets a copy from another machine.
+                saves_copy = !matches!(failed.cause, Cause::Denied | Cause::Lacking);
+                if has_keys {
+                    log::warning(&format!(
+                        "this deletion has no safety copy, so it cannot be undone once it exceeds \
+                         or leaves the history (`historyBytes`): {}",
+                        failed.why
+                    ));
+                }
+            }
         }
+    }
+    if !has_keys {
+        listing::note_pattern(prefix);
+    }
+    let command = Command::DeletePrefix { prefix: prefix.clone(), saves_copy, is_dry_run };
+    if is_dry_run {
+        return conclude(target.ask(&command)?, false);
     }
     // Finding room for the copy takes a while, and what programs delete meanwhile is no part of
     // this deletion.
-    let page = first_page(target, &prefix)?.unwrap_or(page);
-    Ok((!call.given.has("--dry-run")).then(|| Deletion {
-        prefix,
-        before: page["revision"].to_string(),
-        copy,
+    let before = first_page(target, prefix)?.unwrap_or(page).revision;
+    let deletion = Deletion { prefix: prefix.clone(), before, copy };
+    let progress = deletion.show(target.place().clone());
+    let answer = target.ask(&command)?;
+    drop(progress);
+    let concluded = conclude(answer.clone(), true);
+    if answer.is_ok() {
+        // After the deletion, only locks have keys among their queues.
+        report_spared(prefix_of_locks(prefix).and_then(|locks| count(target, locks)));
+    }
+    deletion.say_how_to_undo(target, &answer, source);
+    concluded
+}
+
+/// Returns the first key with a prefix, and the present revision.
+fn first_page(target: &mut dyn Target, prefix: &Bytes) -> Result<Result<Page, Failed>, Failure> {
+    target.json(&Command::Page(Listing {
+        span: Span::Prefix(prefix.clone()),
+        limit: Some(1),
+        is_hex: false,
     }))
 }
 
-/// Returns the first key with a prefix, and the present revision; `None` if the cluster does not
-/// serve.
-fn first_page(target: &mut dyn Target, prefix: &[u8]) -> Result<Option<Value>, Failure> {
-    Ok(serde_json::from_slice(&target.request(&Call::of("scan", &[prefix, b"1"])?)?).ok())
+fn count(target: &mut dyn Target, prefix: &[u8]) -> Option<u64> {
+    match target.ask(&Command::Count { prefix: Bytes::copy_from_slice(prefix) }) {
+        Ok(Ok(Reply::Count(count))) => Some(count),
+        _ => None,
+    }
 }
 
 impl Deletion {
     /// Shows the way back meanwhile. It stays on the screen if a signal ends this process.
-    pub(super) fn show(&self) -> Option<Progress> {
-        let line = Call::of("undo", &[&self.prefix, self.before.as_bytes()]).ok()?.typed_line();
-        Some(Progress::start(move || format!("deleting; the way back: {line}")))
+    fn show(&self, place: Place) -> Progress {
+        let (prefix, mut all) = (self.prefix.clone(), 0);
+        let label = format!("the way back: undo {} {}", text::quoted(&prefix), self.before);
+        Progress::of_keys(label, move || {
+            let left = place.open().ok().and_then(|mut other| count(&mut *other, &prefix));
+            all = all.max(left.unwrap_or(0));
+            (all - left.unwrap_or(all), Some(all))
+        })
     }
 
-    /// Says what the deletion has left alone, and how to undo it.
-    pub(super) fn report(self, target: &mut dyn Target, answer: &[u8], source: Source) {
-        if answer.starts_with(b"ok ") {
-            report_spared(self.count_locks(target));
-        }
-        self.say_how_to_undo(target, answer, source);
-    }
-
-    /// After the deletion, only locks have keys among their queues.
-    fn count_locks(&self, target: &mut dyn Target) -> Option<u64> {
-        let answer =
-            target.request(&Call::of("count", &[prefix_of_locks(&self.prefix)?]).ok()?).ok()?;
-        str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("count ")?.parse().ok()
-    }
-
-    /// Programs may have deleted keys between our look at the revision and the node's. Those must
-    /// not come back, and no copy has them.
-    fn exact_beginning(&self, target: &mut dyn Target, until: &[u8]) -> Option<String> {
-        self.copy.as_ref()?;
-        let (earliest, until) =
-            (self.before.parse().ok()?, str::from_utf8(until).ok()?.parse().ok()?);
-        let answer = target.locate_beginning(&self.prefix, earliest, until)?;
-        answer.trim_end().strip_prefix("ok ").map(String::from)
-    }
-
-    fn say_how_to_undo(self, target: &mut dyn Target, answer: &[u8], source: Source) {
-        let now;
-        let mut arguments = vec![&self.prefix[..], self.before.as_bytes()];
-        let changes = Call::of("changes", &arguments).ok().filter(|_| self.copy.is_none());
-        match answer.trim_ascii_end().split(|byte| *byte == b' ').collect::<Vec<_>>()[..] {
-            [b"ok", until, count] if count != b"0" => arguments.push(until),
-            [b"unknown:", ..] => {
-                now = first_page(target, &self.prefix)
-                    .ok()
-                    .flatten()
-                    .map(|page| page["revision"].to_string());
-                arguments.extend(now.as_ref().map(String::as_bytes));
+    fn say_how_to_undo(self, target: &mut dyn Target, answer: &Answer, source: Source) {
+        let until = match answer {
+            Ok(Reply::Changed(until, 1..)) => Some(*until),
+            Err(failed) if failed.kind == FailureKind::Unknown => {
+                first_page(target, &self.prefix).ok().and_then(Result::ok).map(|page| page.revision)
             }
             _ => return,
-        }
-        let began = arguments.get(2).and_then(|until| self.exact_beginning(target, until));
-        if let Some(began) = &began {
-            arguments[1] = began.as_bytes();
-        }
-        let changes = changes
-            .and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());
-        if changes.is_some_and(|changes| changes["gap"] == true) {
+        };
+        let (prefix, mut after) = (self.prefix.clone(), self.before);
+        if let Some(directory) = &self.copy {
+            // Programs may have deleted keys between our look at the revision and the node's. Those
+            // must not come back, and no copy has them.
+            let asked = until.map(|until| {
+                target.ask(&Command::LocateBeginning { prefix, earliest: after, until })
+            });
+            if let Some(Ok(Ok(Reply::Revision(began)))) = asked {
+                after = began;
+            }
+            log::notice(&format!(
+                "a copy of the keys stays for up to a day in {directory} (--no-copy declines it)"
+            ));
+        } else if let Ok(Ok(Changes { gap: true, .. })) = target.json(&Command::Changes {
+            prefix,
+            after: Some(after.into()),
+            within: Default::default(),
+        }) {
             return log::warning(
                 "the deleted keys exceed the history (`historyBytes`), so only a backup can bring \
                  them back",
             );
         }
-        if let Some(directory) = &self.copy {
-            log::notice(&format!(
-                "a copy of the keys stays for up to a day in {directory} (--no-copy declines it)"
-            ));
-        }
-        let Ok(undo) = Call::of("undo", &arguments) else { return };
-        let line = undo.typed_line();
-        // A line with quotation marks of its own is one argument.
-        let is_plain = line.split(' ').all(|word| for_shell(word) == word);
-        let words = if is_plain { line.clone() } else { for_shell(&line) };
-        log::notice(&match source == Source::Prompt && !target.is_client() {
-            true => format!("to undo this: {line}"),
-            false => format!("to undo this: diskeyval ctl {}{words}", target.options()),
-        });
+        let revisions = format!("{after}{}", until.map_or_default(|until| format!(" {until}")));
+        let plain = str::from_utf8(&self.prefix)
+            .ok()
+            .filter(|it| text::one_line(it) == *it && !it.starts_with('-') && *it != "\"\"");
+        let word = plain
+            .filter(|it| for_shell(it) == *it)
+            .map_or_else(|| text::quoted(&self.prefix), String::from);
+        let line = format!("undo {word} {revisions}");
+        let (at, program) = match target.place().clone() {
+            Place::Socket(_, program) if source != Source::Prompt => ("", program),
+            Place::Socket(..) | Place::Own(_) => {
+                return log::notice(&format!("to undo this: {line}"));
+            }
+            Place::Cluster(client) if self.copy.is_some() => ("", client.program_for_its_node()),
+            Place::Cluster(_) => (", at a node", Program::at_node()),
+        };
+        let line = match plain {
+            Some(prefix) => {
+                format!("{} undo {} {revisions}", program.before_verb, for_shell(prefix))
+            }
+            // Only a line can have any bytes as text.
+            None => format!("printf '%s\\n' {} | {}", for_shell(&line), program.for_lines),
+        };
+        log::notice(&format!("to undo this{at}: {line}"));
     }
 }

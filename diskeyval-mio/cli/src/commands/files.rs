@@ -5,12 +5,12 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 
-use diskeyval_host::command::{Call, CallerCommand, Piece, text};
+use diskeyval_host::command::{Command, Piece, Reply};
 use diskeyval_host::{io_error_text, save_chunks};
 use diskeyval_mio::{BackupError, Bytes};
 
-use super::import::{self, Between, Pair};
-use super::{Source, Target, outcome, print, print_data};
+use super::output::{conclude, on_stderr};
+use super::{Source, Target, listing};
 use crate::exit::Failure;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
@@ -19,41 +19,47 @@ use crate::{log, paths, terminal};
 /// No node takes a larger value, whatever its limits are.
 pub(super) const LARGEST_VALUE: u64 = 16 << 20;
 
-pub(super) fn run(
+/// Writes the chunks of an answer to a file.
+pub(super) fn save_answer(
     target: &mut dyn Target,
-    command: &CallerCommand,
-    source: Source,
+    command: &Command,
+    file: &str,
 ) -> Result<(), Failure> {
-    let answer = match command {
-        CallerCommand::Keys { .. } => return send(target, command, "-"),
-        CallerCommand::Backup { file } => {
-            return send(target, command, file).inspect(|()| target.note_backup());
-        }
-        CallerCommand::Export { file, .. } => {
-            return send(target, command, file).inspect(|()| report_spared(target.count_spared()));
-        }
-        CallerCommand::Record { file } => return send(target, command, file),
-        CallerCommand::GetRaw { key } => return get_raw(target, key),
-        CallerCommand::SetFile { key, file } => {
-            let value = read_value(open(file, source)?.into_reader(), file)?;
-            import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
-                .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
-        }
-        CallerCommand::InitFrom { file, lock_wait } => {
-            target.init_from(&mut open(file, source)?.into_reader(), file, *lock_wait)?
-        }
-        CallerCommand::Import { file, flags } => import::run(target, file, *flags, None, source)?,
-        CallerCommand::ImportBetween { file, after, until, is_dry_run, flags } => import::run(
-            target,
-            file,
-            *flags,
-            Some(Between::new(*after, *until, *is_dry_run)?),
-            source,
-        )?,
+    let content = match command {
+        Command::Keys { .. } => Content::Keys,
+        Command::Export { .. } => Content::Export,
+        _ => Content::Binary,
     };
-    let answer = (answer + "\n").into_bytes();
-    let printed = print_data(&answer);
-    outcome(&answer).and(printed.map_err(Failure::after_an_effect))
+    let (mut first, mut is_empty) = (Some(command), true);
+    let next_piece = || {
+        let piece = match first.take() {
+            Some(command) => target.begin(command)?,
+            None => target.next_piece()?,
+        };
+        is_empty &= !matches!(&piece, Piece::Chunk(chunk) if !chunk.is_empty());
+        Ok(match piece {
+            Piece::End(answer) => Piece::End(answer.map_err(super::place::with_remedy)),
+            Piece::Chunk(keys)
+                if content == Content::Keys && terminal::style() == terminal::Style::Json =>
+            {
+                Piece::Chunk(listing::keys_as_json(&keys).into())
+            }
+            chunk @ Piece::Chunk(_) => chunk,
+        })
+    };
+    save(next_piece, file, content)?;
+    match command {
+        // The backup is saved in any case.
+        Command::Backup => drop(target.ask(&Command::Saved)),
+        Command::Export { .. } if let Ok(Ok(Reply::Sent(keys))) = target.ask(&Command::Spared) => {
+            report_spared(Some(keys))
+        }
+        _ => {}
+    }
+    if let (true, Command::Keys { prefix } | Command::Export { prefix, .. }) = (is_empty, command) {
+        listing::note_pattern(prefix);
+    }
+    Ok(())
 }
 
 /// Says on stderr how many locks and leased keys a command has left alone.
@@ -64,26 +70,6 @@ pub(super) fn report_spared(keys: Option<u64>) {
             count(keys, "key is", "keys are")
         ));
     }
-}
-
-/// Prints a value and nothing else. Every other answer goes to stderr.
-fn get_raw(target: &mut dyn Target, key: &[u8]) -> Result<(), Failure> {
-    let answer = target.request(&Call::of("get", &[key])?)?;
-    let escaped =
-        str::from_utf8(&answer).ok().and_then(|line| line.strip_circumfix("value ", '\n'));
-    let Some(value) = escaped.and_then(text::unescape) else { return on_stderr(&answer) };
-    let mut out = io::stdout();
-    let end: &[u8] = if out.is_terminal() && !value.ends_with(b"\n") { b"\n" } else { b"" };
-    out.write_all(&[&value, end].concat())
-        .and_then(|()| out.flush())
-        .map_err(|error| unwritable("-", &error))
-}
-
-/// Reports an answer that must not be taken for data.
-fn on_stderr(answer: &[u8]) -> Result<(), Failure> {
-    // Stderr may be closed.
-    let _ = io::stderr().write_all(answer);
-    outcome(answer)
 }
 
 /// What a command reads.
@@ -116,9 +102,10 @@ pub(super) fn open(file: &str, source: Source) -> Result<Input, Failure> {
     }
 }
 
-fn read_value(input: impl Read, file: &str) -> Result<Vec<u8>, Failure> {
+pub(super) fn read_value(file: &str, source: Source) -> Result<Vec<u8>, Failure> {
     let mut value = Vec::new();
-    match input
+    match open(file, source)?
+        .into_reader()
         .take(LARGEST_VALUE + 1)
         .read_to_end(&mut value)
         .map_err(|error| unreadable(file, &error))? as u64
@@ -208,23 +195,6 @@ enum Content {
 const INCOMPLETE_EXPORT: &[u8] =
     b"incomplete: this export has failed here, and lacks the remaining keys\n";
 
-fn send(target: &mut dyn Target, command: &CallerCommand, file: &str) -> Result<(), Failure> {
-    let content = match command {
-        CallerCommand::Keys { .. } => Content::Keys,
-        CallerCommand::Export { .. } => Content::Export,
-        _ => Content::Binary,
-    };
-    let mut first = Some(command);
-    save(
-        || match first.take() {
-            Some(command) => target.begin(command),
-            None => target.next_piece(),
-        },
-        file,
-        content,
-    )
-}
-
 /// Writes lines that need no node, as `export` does.
 pub(crate) fn save_stream(
     lines: impl FnMut() -> Result<Piece, Failure>,
@@ -249,7 +219,7 @@ fn save(
         (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
     let has_failed_at_once = match &chunks.next {
         // Only a list of keys can be empty.
-        Some(Ok(Piece::Answer(line))) => !is_text || !line.starts_with("ok "),
+        Some(Ok(Piece::End(answer))) => !is_text || answer.is_err(),
         _ => false,
     };
     let written = match destination {
@@ -267,15 +237,13 @@ fn save(
     // What comes next is the answer to the next command.
     while let Some(Ok(_)) = chunks.next() {}
     written?;
-    let Some(Ok(Piece::Answer(answer))) = chunks.next else { return Ok(()) };
-    let answer = format!("{answer}\n").into_bytes();
+    let Some(Ok(Piece::End(answer))) = chunks.next else { return Ok(()) };
     let would_follow_the_data = is_stdout(file) && terminal::is_stderr_in_stdout();
     match is_file {
-        true => print(&answer),
-        false if answer.starts_with(b"ok ") && (is_text || would_follow_the_data) => {}
-        false => return on_stderr(&answer),
+        true => conclude(answer, false),
+        false if answer.is_ok() && (is_text || would_follow_the_data) => Ok(()),
+        false => on_stderr(&answer),
     }
-    outcome(&answer)
 }
 
 /// The chunks of an answer. They end with an error unless they are complete.
@@ -296,9 +264,9 @@ impl<F: FnMut() -> Result<Piece, Failure>> Iterator for Chunks<F> {
                 self.next = Some((self.next_piece)());
                 Some(Ok(bytes))
             }
-            Ok(Piece::Answer(line)) => {
-                let failure = (!line.starts_with("ok ")).then(|| Err(Failure::failed(&line)));
-                self.next = Some(Ok(Piece::Answer(line)));
+            Ok(Piece::End(answer)) => {
+                let failure = answer.as_ref().err().map(|failed| Err(Failure::failed(failed)));
+                self.next = Some(Ok(Piece::End(answer)));
                 failure
             }
             Err(failure) => Some(Err(failure)),

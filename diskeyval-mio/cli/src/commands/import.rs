@@ -13,19 +13,19 @@ mod writer;
 
 use std::io::{BufReader, Read, Seek};
 
-use diskeyval_host::command::ImportFlags;
+use diskeyval_host::command::Answer;
 use diskeyval_host::io_error_text;
 
 use super::files::{Input, LARGEST_VALUE, open, unreadable};
 use super::{Source, Target};
 use crate::exit::Failure;
+use crate::verbs::ImportFlags;
 use crate::{lines, log};
 pub(super) use between::Between;
 use losses::Losses;
 use pipe::Pipe;
 use temporary::Temporary;
 use writer::Writer;
-pub(super) use writer::write;
 
 /// The unit of buffers and limits. With a smaller one, unit tests reach those quickly.
 const MIB: usize = if cfg!(test) { 1 << 10 } else { 1 << 20 };
@@ -81,10 +81,7 @@ pub(super) fn run(
     flags: ImportFlags,
     between: Option<Between>,
     source: Source,
-) -> Result<String, Failure> {
-    if flags.is_literal && flags.is_escaped {
-        return Err(Failure::input("--literal and --escaped exclude each other: give one"));
-    }
+) -> Result<Answer, Failure> {
     if let Some(server) = redis::Server::of(name)? {
         if !flags.may_be_partial {
             let mut losses = Losses::default();

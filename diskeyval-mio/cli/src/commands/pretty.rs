@@ -2,30 +2,42 @@
 
 use std::cmp::Reverse;
 
-use diskeyval_host::command::{Call, text};
+use diskeyval_host::command::{Command, Decided, text};
 use diskeyval_proto::internal::HIGHEST_LEVEL;
 use diskeyval_proto::internal::SmallSort;
 use serde_json::Value;
 
-use crate::table::{age, count, size, table};
+use crate::table::{age, count, cut_table, size, table};
 
 /// Returns `None` if the answer is best shown as it is.
-pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
-    let json: Value = serde_json::from_slice(answer).ok()?;
+pub(super) fn render(command: &Command, json: &Value, leader: &Value) -> Option<String> {
     let fields =
         || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
     let or = |is_empty: bool, instead: &str, table: String| {
         if is_empty { format!("{instead}\n") } else { table }
     };
-    let is_empty = items(&json).is_empty();
-    Some(match call.given.row.name() {
-        "status" => status(&json),
-        "members" => or(is_empty, "no member is known", members(&json, &Value::Null)),
-        "scan" | "range" => scan(&json),
-        "state" => or(fields().count() == 0, "no keys", table(["KEY", "VALUE"], fields())),
-        "metrics" => table(["METRIC", "COUNT"], fields()),
-        "locks" => or(is_empty, "no lock is held", locks(&json)),
-        "slow" => {
+    let is_empty = items(json).is_empty();
+    Some(match command {
+        Command::Status => status(json),
+        Command::Members => or(
+            is_empty,
+            "no member is known",
+            members(json, &serde_json::json!({"leader": leader})),
+        ),
+        Command::Leader => format!("{}\n", json["leader"].as_str().unwrap_or("no leader is known")),
+        Command::Peers => {
+            let row = |one: &Value| {
+                [cell(&one["nodeId"]), format!("{}:{}", cell(&one["host"]), one["port"])]
+            };
+            or(is_empty, "no peers", table(["NODE", "ADDRESS"], items(json).iter().map(row)))
+        }
+        Command::Queue { .. } => queue(json),
+        Command::State => {
+            or(fields().count() == 0, "no keys", cut_table(["KEY", "VALUE"], fields()))
+        }
+        Command::Metrics => table(["METRIC", "COUNT"], fields()),
+        Command::Locks => or(is_empty, "no lock is held", locks(json)),
+        Command::Slow => {
             let row = |one: &Value| {
                 [
                     cell(&one["kind"]),
@@ -41,18 +53,20 @@ pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
                 "no request in ten minutes",
                 table(
                     ["KIND", "TOOK", "AGE", "CALLER", "COMMAND", "KEY"],
-                    items(&json).iter().map(row),
+                    items(json).iter().map(row),
                 ),
             )
         }
-        "largest" => {
+        Command::Largest => {
             let row = |one: &Value| [size(number(&one["bytes"])), cell(&one["key"])];
-            or(is_empty, "no keys", table(["SIZE", "KEY"], items(&json).iter().map(row)))
+            or(is_empty, "no keys", table(["SIZE", "KEY"], items(json).iter().map(row)))
         }
-        "usage" => or(json["keys"] == 0, "no keys", usage(&json)),
-        "clients" => or(is_empty, "nobody has used this node since its start", clients(&json)),
-        "history" => history(&json),
-        "undo" => undo(&json),
+        Command::Usage { .. } => or(json["keys"] == 0, "no keys", usage(json)),
+        Command::Clients => {
+            or(is_empty, "nobody has used this node since its start", clients(json))
+        }
+        Command::History { .. } => history(json),
+        Command::Undo(_) => undo(json),
         _ => return None,
     })
 }
@@ -124,7 +138,7 @@ fn history(history: &Value) -> String {
     let rows = if values.is_empty() {
         "no value\n".into()
     } else {
-        table(["REVISION", "AGE", "EVENT", "VALUE"], values.iter().map(row))
+        cut_table(["REVISION", "AGE", "EVENT", "VALUE"], values.iter().map(row))
     };
     format!(
         "{rows}The history of this node reaches back to revision {}.\n",
@@ -359,17 +373,47 @@ fn locks(locks: &Value) -> String {
     table(["LOCK", "STATE", "PROCESS", "HOST", "TOKEN", "FOR"], rows)
 }
 
-fn scan(page: &Value) -> String {
-    let pairs = items(&page["pairs"]);
-    let value =
-        if pairs.iter().any(|pair| pair["valueHex"].is_string()) { "valueHex" } else { "value" };
-    let rows = pairs.iter().map(|pair| ["key", "revision", value].map(|name| cell(&pair[name])));
-    let more =
-        if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
-    if pairs.is_empty() && more.is_empty() {
-        "no keys\n".to_owned()
-    } else {
-        table(["KEY", "REVISION", "VALUE"], rows) + more
+fn queue(look: &Value) -> String {
+    let row = |job: &Value| {
+        let due =
+            job["dueAt"].as_u64().map(|due| text::date(diskeyval_mio::Timestamp::from_millis(due)));
+        [
+            cell(&job["state"]),
+            cell(&job["id"]),
+            cell(&job["attempts"]),
+            due.unwrap_or_default(),
+            cell(&job["body"]),
+        ]
+    };
+    let jobs = items(&look["jobs"]);
+    let listed = (!jobs.is_empty())
+        .then(|| cut_table(["STATE", "ID", "TRIES", "DUE", "BODY"], jobs.iter().map(row)));
+    format!(
+        "{}{} waiting, {} claimed, {} dead\n",
+        listed.unwrap_or_default(),
+        look["waiting"],
+        look["claimed"],
+        look["dead"]
+    )
+}
+
+/// Returns the answer to a batch, without a line feed.
+pub(super) fn batch(decided: &Decided) -> String {
+    let results = decided.results.iter().map(|result| cell(&result.clone().into()));
+    let appended = decided.appended.iter().map(|key| format!("appended {key}"));
+    let outcome = if decided.applied { "applied" } else { "not applied" };
+    let all = Vec::from_iter(results.chain(appended)).join(", ");
+    text::one_line(&format!("{outcome} at revision {}: {all}", decided.revision))
+}
+
+/// Says how far a member is, unless it keeps up.
+pub(super) fn lag(member: &Value) -> Option<String> {
+    let node = member["nodeId"].as_str()?;
+    match (member["snapshotBytes"].as_u64(), member["lag"].as_u64()) {
+        _ if member["linked"] == false => Some(format!("{node} is not connected")),
+        (Some(bytes), _) => Some(format!("{node} has {} of a snapshot", size(bytes))),
+        (None, Some(lag @ 1..)) => Some(format!("{node} lacks {}", count(lag, "entry", "entries"))),
+        (None, _) => None,
     }
 }
 
@@ -393,12 +437,12 @@ fn cell(value: &Value) -> String {
 mod tests {
     use super::*;
 
-    fn status_call() -> Call {
-        Call::of("status", &[]).expect("a command")
+    fn render_status(answer: &[u8]) -> Option<String> {
+        render(&Command::Status, &serde_json::from_slice(answer).expect("JSON"), &Value::Null)
     }
 
     #[test]
-    fn a_status_is_a_table_and_a_refusal_stays_as_it_is() {
+    fn a_status_is_a_table() {
         let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,
             "health":"a leader","members":[
             {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
@@ -408,8 +452,7 @@ mod tests {
                         ?        0    a:1      none\nn2    learner  ?        5    b:1      not \
                         connected; no answer\n\nAs n1 sees it: 1 key, revision 9. Round trips: n2 \
                         70.3 ms.\n";
-        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
-        assert_eq!(render(&status_call(), b"refused: the node stops\n"), None);
+        assert_eq!(render_status(answer).as_deref(), Some(expected));
     }
 
     #[test]
@@ -425,6 +468,6 @@ mod tests {
                         leader    ?        ?    a:1      ?\nn2    voter     ?        ?    b:1      \
                         none\nn9    observer  ?        ?    c:1      none\n\nAs n9 sees it: 1 \
                         key, revision 9.\n";
-        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
+        assert_eq!(render_status(answer).as_deref(), Some(expected));
     }
 }

@@ -11,13 +11,15 @@ use std::time::Duration;
 
 use diskeyval_core::Instant;
 use diskeyval_host::Clock;
-use diskeyval_host::command::lock_lost_reply;
+use diskeyval_host::command::{Cause, Command, Failed, Reply};
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 
-use super::Connection;
 use super::liveness::is_timeout;
+use super::{Connection, Socket};
+use crate::commands::{Place, Target};
 use crate::exit::Failure;
-use crate::locked::{Job, Tenure, Validity};
+use crate::locked::{Tenure, Validity};
+use crate::verbs::Job;
 
 /// How long a node that runs takes to answer, at most.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
@@ -28,40 +30,30 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// POSIX lets scripts name the descriptors up to 9.
 const FIRST_UNNAMED_DESCRIPTOR: i32 = 10;
 
-impl Connection<'_> {
+impl Socket {
     /// Runs a command while the node holds a lock for it.
-    pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
-        let answer = self
-            .exchange(&[b"attached timed ", &job.line[..]].concat())
-            .map_err(|error| Failure::failed(self.give_up(&error)).without_lock())?;
-        let text = String::from_utf8_lossy(&answer);
-        let text = text.trim_end();
-        match text.strip_prefix("ok ").map(str::parse) {
-            Some(Ok(token)) => {
-                self.answers.get_mut().leave_timeouts_to_caller();
-                // This process keeps a copy until the command has ended. A sandbox may have
-                // kept the node from sending it.
-                let _inherited = self.answers.get_mut().descriptor.take().map(out_of_the_way);
-                let lock = OfNode {
-                    node: self,
-                    lock_lost_reply: lock_lost_reply(&job.name),
-                    clock: Clock::new(),
-                    validity: None,
-                    asked: None,
-                    line: Vec::new(),
-                };
-                job.run(token, Box::new(lock))
-            }
-            _ if text == job.not_free() => Err(Failure::not_free(text)),
-            _ => Err(Failure::failed(text).without_lock()),
-        }
+    pub(crate) fn run_with_lock(&self, job: &Job) -> Result<(), Failure> {
+        let place = Place::Socket(self.clone(), Default::default());
+        let mut node = self.connect(place).map_err(Failure::without_lock)?;
+        let command = Command::Lock { name: job.name.clone(), wait: job.wait };
+        let answer = (&mut node as &mut dyn Target).ask(&command).map_err(Failure::without_lock)?;
+        let Reply::Token(token) = answer.map_err(Failure::of_lock)? else {
+            return Err(Failure::of_lock(Failed::refused("the node has sent no token")));
+        };
+        node.answers.get_mut().leave_timeouts_to_caller();
+        // This process keeps a copy until the command has ended. A sandbox may have kept the node
+        // from sending it.
+        let _inherited = node.answers.get_mut().descriptor.take().map(out_of_the_way);
+        let clock = Clock::new();
+        let lock = OfNode { node, command, clock, validity: None, asked: None, line: Vec::new() };
+        job.run(token, Box::new(lock))
     }
 }
 
-struct OfNode<'a> {
-    node: Connection<'a>,
-    /// What the node says if the lock is lost.
-    lock_lost_reply: String,
+struct OfNode {
+    node: Connection,
+    /// The command that has taken the lock.
+    command: Command,
     clock: Clock,
     /// What the last answer has promised.
     validity: Option<Validity>,
@@ -78,7 +70,7 @@ enum Received {
     End,
 }
 
-impl OfNode<'_> {
+impl OfNode {
     fn receive(&mut self, until: Instant) -> Received {
         // A socket takes no timeout of zero.
         let span = self.clock.until(until).max(Duration::from_millis(1));
@@ -128,7 +120,7 @@ impl OfNode<'_> {
     }
 }
 
-impl Tenure for OfNode<'_> {
+impl Tenure for OfNode {
     fn validity(&mut self) -> Option<Validity> {
         self.ask()
     }
@@ -140,7 +132,10 @@ impl Tenure for OfNode<'_> {
             self.receive(until);
         }
         match self.receive(until) {
-            Received::Line(line) => line != self.lock_lost_reply,
+            Received::Line(line) => {
+                let answer = self.node.answer(&self.command, &line);
+                !answer.is_err_and(|failed| failed.cause == Cause::LockLost)
+            }
             Received::Nothing => true,
             Received::End => false,
         }

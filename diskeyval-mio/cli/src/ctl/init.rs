@@ -5,8 +5,9 @@ use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use super::backoff::Backoff;
-use super::{Connection, PATIENCE, State};
-use crate::args::CtlArgs;
+use diskeyval_host::command::{Answer, Command};
+
+use super::{Connection, Socket, State};
 use crate::commands::unreadable;
 use crate::exit::Failure;
 use crate::peek;
@@ -23,7 +24,7 @@ const INPUT_WAIT: Duration = Duration::from_secs(1);
 
 /// Refuses a plain `init` that is given a backup. The empty cluster would serve at once, and stand
 /// in the way of the corrected command.
-pub(super) fn check_input() -> Result<(), Failure> {
+pub(crate) fn check_input_of_init() -> Result<(), Failure> {
     if peek::stdin_begins_with(BACKUP_MAGIC, INPUT_WAIT) {
         return Err(Failure::input(
             "stdin has a backup, which a plain `init` would ignore, so no cluster was started: \
@@ -33,39 +34,27 @@ pub(super) fn check_input() -> Result<(), Failure> {
     Ok(())
 }
 
-impl Connection<'_> {
-    /// Connects to a node that may not have opened its socket yet.
-    pub(super) fn open_once_started(args: &CtlArgs) -> Result<Connection<'_>, Failure> {
-        let mut backoff = Backoff::within(args.timeout_ms.unwrap_or(PATIENCE));
-        let names_a_node = args.data.is_some() || args.control.is_some();
-        loop {
-            match Connection::open(args) {
-                Err(_) if names_a_node && backoff.pause() => {}
-                opened => return opened,
-            }
-        }
+impl Socket {
+    /// Waits for a node that may not have opened its socket yet.
+    pub(crate) fn await_start(&self) {
+        let mut backoff = Backoff::within(self.patience());
+        while self.answers().is_err() && backoff.pause() {}
     }
+}
 
-    pub(super) fn init_line(&self, name: &str) -> Vec<u8> {
-        let limit = self.init_timeout.map(|limit| format!(" {}", limit.as_millis()));
-        format!("attached {name}{}", limit.unwrap_or_default()).into()
-    }
-
+impl Connection {
     /// Sends a backup for `init --from FILE`, and returns the answer.
     pub(super) fn send_backup(
         &mut self,
         backup: &mut dyn Read,
         file: &str,
         lock_wait: Option<Duration>,
-    ) -> Result<String, Failure> {
-        let text = |line: Vec<u8>| String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
-        let mut line = self.init_line("init-from");
-        if let Some(wait) = lock_wait {
-            line.extend(format!(" locks={}", wait.as_secs()).bytes());
-        }
-        let first = self.exchange(&line).map_err(|error| Failure::failed(self.give_up(&error)))?;
-        if first != b"ok\n" {
-            return Ok(text(first));
+    ) -> Result<Answer, Failure> {
+        let command = Command::InitFrom { timeout: self.socket.timeout, lock_wait };
+        let first = self.exchange(&command.line()).and_then(|begun| self.finish_line(begun));
+        let first = first.map_err(|error| Failure::failed(self.give_up(&error)))?;
+        if let Err(failed) = self.answer(&command, &first) {
+            return Ok(Err(failed));
         }
         loop {
             let mut chunk = Vec::new();
@@ -79,12 +68,9 @@ impl Connection<'_> {
                 break;
             }
         }
-        self.read_line().map(text).map_err(|error| {
-            Failure::unknown(format!(
-                "{}: whether the command had its effect is not known",
-                self.give_up(&error)
-            ))
-        })
+        let line =
+            self.finish_line(Vec::new()).map_err(|error| self.without_answer(&command, &error))?;
+        Ok(self.answer(&command, &line))
     }
 
     fn send_chunk(&mut self, chunk: &[u8]) -> io::Result<()> {

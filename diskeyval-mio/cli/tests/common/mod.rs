@@ -18,6 +18,7 @@ use std::sync::mpsc::Receiver;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use diskeyval_host::command::{Conversation, Operator, Piece, Reply};
 use diskeyval_processes::{Process, free_address, lines};
 use rustix::process::{Pid, Signal};
 use serde_json::Value;
@@ -116,6 +117,20 @@ pub(crate) fn this_test() -> Command {
     let mut command = Command::new(std::env::current_exe().expect("this program"));
     command.args(["--exact", thread::current().name().expect("the test"), "--nocapture"]);
     command
+}
+
+/// Returns what a node or client of this process answers to a line of the control socket.
+pub(crate) fn answer_of(node: Operator, line: &str, is_waiting: bool) -> String {
+    let command = diskeyval_host::command::Command::of_line(line.as_bytes()).expect("a command");
+    let (mut conversation, mut answer) = (Conversation::with(node), String::new());
+    let mut piece = conversation.begin(command, &|| is_waiting);
+    loop {
+        match piece {
+            Piece::Chunk(chunk) => answer += &text(&chunk),
+            Piece::End(end) => return answer + &Reply::line_of(&end),
+        }
+        piece = conversation.next_piece();
+    }
 }
 
 pub(crate) fn text(bytes: &[u8]) -> String {
@@ -239,7 +254,7 @@ impl Node {
     /// effect. On a slow machine an answer may come too late, and the same is written again.
     pub(crate) fn set(&mut self, key: &str, value: &str) {
         until("a write is committed", || {
-            let answer = self.ask(format!("set {key} {value}"));
+            let answer = self.ask(serde_json::json!(["set", "--", key, value]).to_string());
             let is_known =
                 ["ok ", "refused: ", "unknown: "].iter().any(|word| answer.starts_with(word));
             assert!(is_known, "{answer}");

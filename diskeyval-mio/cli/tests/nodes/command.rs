@@ -166,8 +166,8 @@ fn whatever_comes_in_one_line_is_answered() {
         serde_json::json!({r"\xff": "bytes", r"\\xff": "text"}),
         "two keys, two names"
     );
-    assert_eq!(node.ask(r#"quoted get "\\xff""#), "value bytes");
-    assert!(node.ask(r#"quoted delete "\\xff""#).ends_with(" found"));
+    assert_eq!(node.ask(r#"get "\\xff""#), "value bytes");
+    assert!(node.ask(r#"delete "\\xff""#).ends_with(" found"));
     assert_eq!(node.ask(r"get \xff"), "value text");
 
     assert!(node.ask(b"set k a\\b\x1b\xff\r").starts_with("ok "));
@@ -184,7 +184,7 @@ fn whatever_comes_in_one_line_is_answered() {
     );
     assert_eq!(node.ask("get k"), "value ");
     let help = node.ask("help");
-    assert!(help.contains("cas K OLD NEW") && help.contains("quit"), "{help}");
+    assert!(help.contains("cas") && help.contains("shutdown"), "{help}");
 }
 
 #[test]
@@ -556,7 +556,7 @@ fn at_a_terminal_there_is_a_prompt_and_the_terminal_is_given_back() {
     screen.wait_for("there is a leader");
     ours.write_all(b"set a b\rget a\rhelp\r").expect("a terminal");
     screen.wait_for("value b");
-    screen.wait_for("cas K OLD NEW");
+    screen.wait_for("Stop a node in order");
     ours.write_all(b"unfinished").expect("a terminal");
     screen.wait_for("unfinished");
     // What was typed may have been shown by the terminal itself, before the prompt took over.
@@ -762,7 +762,7 @@ fn help_and_version_are_no_errors() {
                 "--advertise",
             ],
         ),
-        (&["ctl", "--help"], &["cas K OLD NEW", "promote ID"]),
+        (&["ctl", "--help"], &["  cas  ", "  promote  "]),
         (&["wal", "--help"], &["dump", "verify", "Exit codes:", "changes nothing"]),
         (&["wal", "dump", "--help"], &["<DIR>", "--data"]),
         (&["--version"], &[env!("CARGO_PKG_VERSION")]),
@@ -825,7 +825,7 @@ fn a_client_uses_a_cluster_from_outside() {
         refused.starts_with("refused: ") && refused.contains("app/") && code == Some(1),
         "{refused}"
     );
-    assert!(answer("web", &["metrics"]).0.contains("diskeyval ctl"));
+    assert!(answer("web", &["metrics"]).0.contains("--allow-admin"));
     // It tries all nodes, and says why none has let it in.
     let done = client(&dir, "guest", &connect, "500", &["get", "app/k"]);
     assert!(text(&done.stdout).contains("--allow-client"), "{}", text(&done.stdout));
@@ -883,5 +883,5 @@ fn a_node_names_its_slowest_requests_and_largest_keys() {
     let largest = node.json("largest");
     assert_eq!(largest[0], serde_json::json!({"key": "large", "bytes": 100}));
     assert_eq!(largest.as_array().map(Vec::len), Some(16));
-    assert!(node.ask("largest 3").starts_with("error: the form"));
+    assert!(node.ask("largest 3").starts_with("error: `largest` has too many arguments"));
 }

@@ -6,8 +6,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::process::Stdio;
 use std::thread;
 
-use diskeyval_host::command::line::Line;
-use diskeyval_host::command::respond;
+use diskeyval_host::command::Operator;
 use diskeyval_mio::Config;
 
 use crate::common::{Node, PATIENCE, Scratch, diskeyval, output_of, run, spawn, text, until};
@@ -86,11 +85,9 @@ fn a_wait_ends_with_its_caller() {
     let node = diskeyval_mio::Node::start(config.temporary()).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     // Nobody listens there, so the change would take a minute to fail.
-    let line = Line::Whole(
-        format!("reconfigure n1 n2=127.0.0.1:{}", crate::common::ports::<1>()[0]).into(),
-    );
+    let line = format!("reconfigure n1 n2=127.0.0.1:{}", crate::common::ports::<1>()[0]);
     until("the change has begun, and is left", || {
-        let answer = respond(&node, &line, 1000, &|| false).expect("a command").to_string();
+        let answer = crate::common::answer_of(Operator::of(&node), &line, false);
         answer.contains("the caller has left")
     });
 }

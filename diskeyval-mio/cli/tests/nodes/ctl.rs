@@ -151,10 +151,10 @@ fn answers_have_exit_codes() {
     node.does(&["set", "a key", "a value"], "ok ");
     for (command, code, answer) in [
         (&["get", "a key"][..], 0, "value a value\n"),
-        (&["get a"], 5, "absent\n"),
+        (&["get", "a"], 5, "absent\n"),
+        (&["get a"], 2, "error: the command is one word with spaces"),
         (&["cas", "a key", "-", "b"], 5, "mismatch "),
         (&["sett", "k", "v"], 2, "error: "),
-        (&["set k a\nb"], 2, "error: a line cannot hold a line break"),
         (&["recover"], 2, "error: "),
         (&["transfer", "n2"], 1, "refused: "),
     ] {
@@ -208,7 +208,7 @@ fn a_node_that_was_killed_or_is_damaged_can_be_asked_again() {
     fails(
         &["ctl", "--data", &dir.file("removed"), "status"],
         1,
-        ["no node is running there", "create that again"],
+        ["no such directory", "create it again"],
     );
 
     let segment = format!("{}/wal-0000000000000001", node.data);
@@ -353,12 +353,12 @@ fn a_backup_is_where_its_caller_wants_it() {
     assert_eq!(ctl(&["backup", "no/such/folder"]).status.code(), Some(1));
     assert_eq!(fs::read_dir(&here.0).expect("a directory").count(), 2, "nothing else is left");
 
-    // Without `attached`, the node writes the file.
+    // No caller can make the node write a file.
     let mut older = UnixStream::connect(format!("{}/control.sock", node.data)).expect("it listens");
     older.write_all(format!("backup {}/older.dkv\n", here.path()).as_bytes()).expect("it reads");
     let mut answer = String::new();
     BufReader::new(&older).read_line(&mut answer).expect("an answer");
-    assert!(answer.starts_with("ok ") && here.0.join("older.dkv").exists(), "{answer}");
+    assert!(answer.starts_with("error: ") && !here.0.join("older.dkv").exists(), "{answer}");
 }
 
 #[test]

@@ -246,9 +246,9 @@ macro_rules! tests {
                         _ = $wait(node.transfer_leadership(None, Duration::from_secs(1)));
                         matches!($wait(soon.get("k")), Err(Error::Refused(Refusal::Blocked { .. })))
                     });
-                    let error = diskeyval_host::command::Operate::quit(node)
-                        .expect_err("`shutdown` does not hang");
-                    assert!(error.to_string().contains("`tracing` subscriber"), "{error}");
+                    let operator = diskeyval_host::command::Operator::of(node);
+                    let error = crate::common::answer_of(operator, "shutdown", true);
+                    assert!(error.contains("`tracing` subscriber"), "{error}");
                     $wait(node.end());
                     drop(blocking);
                     Ok($wait(node.ended())?)

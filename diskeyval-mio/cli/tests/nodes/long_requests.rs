@@ -1,6 +1,6 @@
 //! Requests far beyond a limit are refused before the node works on them.
 
-use diskeyval_host::command::Call;
+use diskeyval_host::command::Operator;
 use diskeyval_mio::{Cluster, Error, Member, Obstacle, Refusal};
 
 use crate::common::PATIENCE;
@@ -20,6 +20,8 @@ fn voters_are_counted_before_they_are_compared() {
 
     let line =
         (0..50_000).fold("reconfigure".to_owned(), |line, number| line + &format!(" n{number}"));
-    let call = Call::parse(line.as_bytes()).expect("valid").expect("a command");
-    assert_eq!(call.answer(node).to_string(), too_many.expect_err("refused").to_string());
+    assert_eq!(
+        crate::common::answer_of(Operator::of(node), &line, true),
+        too_many.expect_err("refused").to_string()
+    );
 }

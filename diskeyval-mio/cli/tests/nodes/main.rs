@@ -45,6 +45,7 @@ mod redirects;
 mod redis;
 mod refusals;
 mod released;
+mod remote;
 #[path = "../../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
 #[cfg(unix)]
@@ -54,6 +55,7 @@ mod returns;
 mod right_answers;
 mod rotation;
 mod service_calls;
+mod short_form;
 mod signals;
 mod states;
 mod successors;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use diskeyval_host::command::all_commands;
 use diskeyval_mio::{Config, Metrics};
 use serde_json::{Value, json};
 
@@ -196,8 +195,13 @@ fn every_option_of_the_command_is_explained_where_its_subcommand_is() {
     let pages = pages();
     let parts: Vec<&str> = pages.iter().flat_map(|page| sections(page)).collect();
     let mut missing = Vec::new();
-    for Subcommand { name, options } in subcommands() {
-        let about: Vec<_> = parts.iter().filter(|part| has_word(part, &name)).collect();
+    let subcommands = subcommands();
+    let ctl = subcommands.iter().find(|one| one.name == "ctl").expect("ctl");
+    for Subcommand { name, options } in &subcommands {
+        // Those that all verbs have are explained once.
+        let is_verb = name != "ctl" && options.contains("--control") && options.contains("--node");
+        let options = if is_verb { &(options - &ctl.options) } else { options };
+        let about: Vec<_> = parts.iter().filter(|part| has_word(part, name)).collect();
         for option in
             options.iter().filter(|option| !about.iter().any(|part| has_word(part, option)))
         {
@@ -236,8 +240,8 @@ fn commands_in_the_manual_have_options_that_exist() {
             // options, too.
             let is_known = |option: &str| {
                 [subcommand, &subcommands[0]].iter().any(|one| one.options.contains(option))
-                    || subcommand.name == "ctl"
-                        && all_commands().any(|[form, ..]| has_word(form, option))
+                    || ["ctl", "client"].contains(&&subcommand.name[..])
+                        && subcommands.iter().any(|one| one.options.contains(option))
             };
             let unknown = options.filter(|option| !is_known(option));
             wrong.extend(unknown.map(|option| format!("{option} in {line:?}")));
@@ -272,6 +276,10 @@ fn subcommands() -> Vec<Subcommand> {
             options.retain(|option| !shared.options.contains(option));
         }
         found.push(Subcommand { name: path.join(" "), options });
+        // Their verbs are those of the top level.
+        if matches!(path, ["ctl" | "client"]) {
+            return;
+        }
         for line in help
             .lines()
             .skip_while(|line| *line != "Commands:")

@@ -5,8 +5,6 @@ mod guesses;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use diskeyval_host::command::all_commands;
-
 use crate::common::dev::Dev;
 use crate::common::{Node, Scratch, diskeyval, fails, run, text, until};
 
@@ -19,15 +17,20 @@ fn arguments_reach_the_store_as_they_were_given() {
             assert_eq!(dev.ask(caller, &["get", "--raw", "--", word]), word);
             assert!(dev.ask(caller, &["delete", "--", word]).ends_with(" found\n"));
         }
-        assert!(dev.ask(caller, &["add", "--help"]).contains("add K BY"));
+        assert!(dev.ask(caller, &["add", "--help"]).contains("Usage: diskeyval add"));
         assert_eq!(dev.ask(caller, &["count", ""]), "count 0\n");
     }
-    for command in
-        [&["undo", "p/", "1"][..], &["history", "k"], &["usage"], &["clients"], &["shutdown"]]
-    {
+    for command in [
+        &["undo", "p/", "1"][..],
+        &["history", "k"],
+        &["usage"],
+        &["clients"],
+        &["shutdown", "--node", "n1"],
+    ] {
         let done = dev.command("client", command).output().expect("it runs");
         assert!(
-            !done.status.success() && (text(&done.stdout) + &text(&done.stderr)).contains("ctl"),
+            !done.status.success()
+                && (text(&done.stdout) + &text(&done.stderr)).contains("--allow-admin"),
             "{done:?}"
         );
     }
@@ -35,11 +38,16 @@ fn arguments_reach_the_store_as_they_were_given() {
 
 #[test]
 fn every_help_fits_100_columns_and_needs_no_node() {
-    let of_commands =
-        all_commands().map(|[form, ..]| vec!["ctl", form.split(' ').next().expect("a name")]);
-    let of_programs = ["node", "ctl", "client", "dev", "demo", "restore", "secret", "certs"]
-        .map(|name| vec![name]);
-    for words in of_commands.chain(of_programs).chain([vec![]]) {
+    let all = text(&run(&["--help"]).stdout);
+    let listed = all
+        .lines()
+        .skip_while(|line| *line != "Commands:")
+        .skip(1)
+        .take_while(|line| !line.is_empty());
+    let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let names = Vec::from_iter(names.filter(|name| !name.is_empty() && *name != "help"));
+    assert!(names.contains(&"set") && names.contains(&"node"), "{all}");
+    for words in names.iter().map(|name| vec![*name]).chain([vec![], vec!["ctl", "set"]]) {
         let done = run(words.iter().chain(&["--help"]));
         let help = text(&done.stdout);
         assert!(

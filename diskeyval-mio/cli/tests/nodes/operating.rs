@@ -95,8 +95,7 @@ fn an_export_keeps_ttls_and_leaves_out_locks() {
     );
     assert_eq!(text(&dev.ctl(&["export", "session"]).stderr), "");
     dev.fails("ctl", &["export", "", "all.jsonl"], 1, "exists already");
-    dev.fails("client", &["export", "", "of-client.jsonl"], 1, "cannot read TTLs");
-    assert!(!Path::new(&dev.scratch.file("of-client.jsonl")).exists());
+    assert_eq!(dev.ask("client", &["export", "", "of-client.jsonl"]), "ok 1\n");
 
     dev.ask("ctl", &["delete", "session"]);
     let exported = fs::read_to_string(dev.scratch.file("all.jsonl")).expect("the export");
@@ -193,19 +192,19 @@ fn typing_mistakes_change_nothing() {
     let dev = Dev::start(&[]);
     dev.ask("ctl", &["set", "visits", "1"]);
     for (args, code, said) in [
-        (&["add", "visits"][..], 2, "`add visits 1` counts"),
-        (&["add", "new"], 2, "`add --no-address new`"),
-        (&["add", "other", ""], 2, "an argument is empty"),
+        (&["add", "visits"][..], 2, "`add KEY 1` counts"),
+        (&["add", "new"], 2, "`add --no-address ID`"),
+        (&["add", "other", ""], 2, "BY is invalid"),
         (&["remove", "n33"], 1, "n33 is no member"),
         (&["promote", "n33"], 1, "n33 is no member"),
         (&["transfer", "n33"], 1, "n33"),
         (&["address", "n33=127.0.0.1:1"], 1, "n33 is no member"),
         (&["delete", "--prefix", ""], 2, "would delete every key"),
-        (&["delete", "--prefix"], 2, "`delete --prefix PREFIX"),
-        (&["set", "visits"], 2, "`setfile K FILE`"),
+        (&["delete", "--prefix"], 2, "`delete` lacks KEY"),
+        (&["set", "visits"], 2, "`set` lacks VALUE"),
         (&["batch", r#"[{"set":"visits","value":"2","value":"3"}]"#], 2, "given twice"),
         (&["backup", "~nobody/b"], 2, "begins with ~"),
-        (&["--data", "a", "--data", "b", "status"], 2, "multiple times"),
+        (&["--data", "a", "--data", "b", "status"], 2, "given twice"),
         (&[""], 2, "no command"),
         (&[], 2, "there is no command"),
     ] {
@@ -215,7 +214,8 @@ fn typing_mistakes_change_nothing() {
     assert_eq!(json(&dev, "ctl", "members").as_array().map(Vec::len), Some(3));
 
     dev.ask("ctl", &["add", "--no-address", "n4"]);
-    let done = with_input(&dev, "client", &[], b"# first\nget visits\n\nget\nget nothing\n");
+    let done =
+        with_input(&dev, "client", &["--keep-going"], b"# first\nget visits\n\nget\nget nothing\n");
     assert_eq!((done.status.code(), text(&done.stdout).lines().count()), (Some(2), 3));
     assert!(
         text(&done.stderr).starts_with("error: line 4: ")
@@ -356,7 +356,7 @@ fn a_terminal_gets_tables_and_progress() {
     let [port] = ports();
     at_terminal(
         &["reconfigure", "n1", "n2", "n3", &format!("n4=127.0.0.1:{port}")],
-        "\rn4 is not connected (",
+        "s n4 is not connected",
     );
 }
 

@@ -112,7 +112,7 @@ impl Fixture {
     fn remote_client(&self, node: &Node) -> String {
         let client = self.client("app", node).with_timeout(Duration::from_secs(1));
         let answer =
-            client.get("k").and_then(|_| diskeyval_host::command::Operate::status(&client));
+            client.get("k").and_then(|_| diskeyval_host::command::Operator::of(&client).status());
         let said = match answer {
             Ok(status) if status.node_id == *node.id() => return "served".into(),
             Ok(_) => return "redirected".into(),
@@ -256,7 +256,9 @@ fn handing_over(fixture: &Fixture) {
     fixture.check("handing over", &voters[0]);
     let client = fixture.client("app", &voters[0].node);
     until("the client reads that its node serves, and ends", || {
-        let Ok(status) = diskeyval_host::command::Operate::status(&client) else { return false };
+        let Ok(status) = diskeyval_host::command::Operator::of(&client).status() else {
+            return false;
+        };
         let obstacles = status.discovery.iter().flat_map(|discovery| &discovery.obstacles);
         status.standing == Standing::Member
             && obstacles.eq([&format!("{} is ending", voters[0].node.id())])
@@ -318,7 +320,9 @@ fn a_remote_client_learns_of_a_majority_on_one_machine() {
     let voters = configs.map(|config| fixture.start(&config));
     let client = fixture.client("app", &voters[2].node);
     until("the client's status names the machine", || {
-        let Ok(status) = diskeyval_host::command::Operate::status(&client) else { return false };
+        let Ok(status) = diskeyval_host::command::Operator::of(&client).status() else {
+            return false;
+        };
         let mut obstacles = status.discovery.iter().flat_map(|discovery| &discovery.obstacles);
         obstacles.any(|text| text.starts_with("the machine a has 2 of 3 voters"))
     });

@@ -16,6 +16,7 @@ impl Setup {
         let mut command = diskeyval();
         command.args([
             "client",
+            "--keep-going",
             "--connect",
             &format!("127.0.0.1:{port}"),
             "--certs",

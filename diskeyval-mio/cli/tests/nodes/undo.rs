@@ -195,7 +195,8 @@ fn the_printed_line_works_from_the_copy_although_programs_delete_all_the_time() 
                 assert!(ctl(&["set", "p/ada", &"a".repeat(2000)]).status.success());
                 let said = crate::common::text(&ctl(&["delete", "--prefix", "p/"]).stderr);
                 let (_, range) = said.trim_end().rsplit_once(" undo p/ ").expect(&said);
-                let undone = ctl(&[&format!("undo p/ {range}")]);
+                let undone =
+                    ctl(&Vec::from_iter(["undo", "p/"].into_iter().chain(range.split(' '))));
                 let answer = crate::common::text(&undone.stdout);
                 assert!(answer.contains(r#""fromCopy":true,"restored":["p/ada"]"#), "{undone:?}");
             }
@@ -408,7 +409,7 @@ fn help_and_manual_make_the_same_promise() {
     };
     let help = words(&text(&run(&["ctl", "undo", "--help"]).stdout));
     let promise = &help[help.find("`undo PREFIX").expect("a promise")
-        ..help.find(" --dry-run shows").expect("an end")];
+        ..help.find(" Without UNTIL").expect("an end")];
     assert_eq!(promise.matches('.').count(), 2);
     assert!(words(include_str!("../../../../docs/src/runbooks.md")).contains(promise), "{promise}");
 }

@@ -108,7 +108,7 @@ fn quit_ends_only_the_caller_and_shutdown_the_node() {
         );
         let done = shell(&dir, &format!("$0 {caller} quit"));
         assert!(
-            done.status.code() == Some(2) && text(&done.stdout).contains("`ctl shutdown`"),
+            done.status.code() == Some(2) && text(&done.stdout).contains("`shutdown` stops"),
             "{done:?}"
         );
         assert_eq!(node.ask("get k"), "value v");

@@ -235,7 +235,7 @@ fn a_node_that_ran_alone_grows_into_three_replicas() {
     start_alone().quits();
     for options in [&["--data", &alone][..], &["--data", &alone, "--id", "n1"]] {
         let mut refused = replica(&fleet.dir, &fleet.ports, fleet.ports[0], options);
-        assert!(refused.error("error: ").contains("`diskeyval ctl backup FILE`"));
+        assert!(refused.error("error: ").contains("`diskeyval backup FILE`"));
         assert_eq!(refused.ended().code(), Some(2));
     }
 

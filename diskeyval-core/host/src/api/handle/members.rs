@@ -40,6 +40,12 @@ impl Handle {
         })
     }
 
+    /// Returns the peers from the configuration of this node. For the present members, use
+    /// [`members`](Handle::members).
+    pub fn peers(&self) -> Vec<diskeyval_proto::Peer> {
+        self.shared.about.peers.clone()
+    }
+
     /// Returns the counters since the start. Does not wait.
     pub fn metrics(&self) -> Metrics {
         let mut metrics = self.shared.published.read(|state| state.metrics);

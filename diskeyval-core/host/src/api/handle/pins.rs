@@ -77,7 +77,7 @@ impl<T> Pinned<T> {
 
 /// Counts the states that readers keep toward the memory of a node.
 #[derive(Clone, Debug)]
-pub struct Pins(Handle);
+pub(crate) struct Pins(Handle);
 
 impl Pins {
     pub(crate) fn of(node: &Handle) -> Pins {

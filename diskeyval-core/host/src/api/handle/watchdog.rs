@@ -96,8 +96,8 @@ struct Call {
 impl TimedCalls {
     #[inline]
     pub(super) fn add(&self, request: &Request, budget: Duration, promise: &Promise) {
-        // A watch waits without limit, by one request after the other.
-        if matches!(request, Request::Watch { .. } | Request::Journal(_)) {
+        // A watch waits without limit, by one request after the other. So does a command.
+        if matches!(request, Request::Watch { .. } | Request::Journal(_) | Request::Command(_)) {
             return;
         }
         let call = Call {

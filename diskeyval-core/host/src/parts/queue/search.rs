@@ -210,7 +210,7 @@ impl Queue {
 }
 
 /// Returns the date in `DATE/ID`.
-fn date_of(name: &[u8]) -> Option<Timestamp> {
+pub(super) fn date_of(name: &[u8]) -> Option<Timestamp> {
     let (date, id) = name.split_at_checked(DATE_DIGITS)?;
     let millis = str::from_utf8(date).ok()?.parse().ok()?;
     (id.len() == 1 + ID_DIGITS).then_some(Timestamp::from_millis(millis))

@@ -1,33 +1,20 @@
 //! One connection of the control socket: its commands, and the lock or backup that depends on it.
 //!
-//! `diskeyval ctl` sends these commands with the word `attached` before them, which need the
-//! connection:
+//! Each line is a command (`command/wire.rs`), and each answer is a line. These differ:
 //!
-//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes
-//!   with that. The caller holds the lock until it sends `unlock`. It counts the time itself, and
-//!   so notices a node that hangs: the node answers each line `remaining` with `ok MILLISECONDS`,
-//!   for which the lock is held at least. If the caller leaves without `unlock`, its command may
-//!   still run: the lock lasts until that descriptor is closed, and then for its time to live.
-//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length
-//!   of a chunk, each followed by that many bytes, then the answer to `backup`. `attached saved`
-//!   lets the node count the backup.
-//! - `attached by NAME` names the caller for the log, in its own words.
-//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix:
-//!   `ok DIRECTORY`, or a refusal.
-//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this
-//!   prefix has begun, or `absent`.
-//! - `attached record -` sends the flight recording in the same way, then `ok BYTES`.
-//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then
-//!   `ok COUNT`. `attached spared` answers `ok COUNT` for the locks and leased keys that the last
-//!   export has left out.
-//! - `attached init [MILLISECONDS]` is `init` with a time limit. After
-//!   `attached init-from [MILLISECONDS] [locks=SECONDS]`, the node answers `ok`, and the caller
-//!   sends a backup in such chunks, the last of which is empty. The answer to `init --from FILE`
-//!   follows.
+//! - A [framed](Command::is_framed) answer has lines with the length of a chunk, each followed by
+//!   that many bytes, and then its line.
+//! - [`Command::Lock`] answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes with that. The
+//!   caller holds the lock until it sends `unlock`. It counts the time itself, and so notices a
+//!   node that hangs: the node answers each line `remaining` with `ok MILLISECONDS`, for which the
+//!   lock is held at least. If the caller leaves without `unlock`, its command may still run: the
+//!   lock lasts until that descriptor is closed, and then for its time to live.
+//! - After [`Command::InitFrom`], the node answers `ok`, and the caller sends a backup in such
+//!   chunks, the last of which is empty. The answer follows.
 //!
 //! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the
-//! place of the next chunk. In the answer to `state`, it follows the last value, and the connection
-//! closes without a line feed.
+//! place of the next chunk. In JSON, it follows the last value, and the connection closes without
+//! a line feed.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::thread;
@@ -38,11 +25,11 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::job_descriptor::JobDescriptor;
 use super::{ControlStream, wait};
-use crate::api::handle::{self, Lock};
+use crate::api::handle::{self, Handle, Lock};
 use crate::command::line::Line;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Command, Operate, Piece, Stream, answer_init,
-    answer_line, error_reply, lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
+    Answer, Awaited, COMMAND_LOCK_TTL, Cause, Command, Conversation, Failed, Piece, Reply, hold,
+    init_from, read_command, text, wait_for_start,
 };
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::ports::connections::Connection;
@@ -60,12 +47,15 @@ pub(super) struct Caller<'s> {
     /// Marks the lines of the log that its commands cause.
     span: tracing::Span,
     is_named: bool,
-    /// The keys that the last export has left out.
-    spared: usize,
+    conversation: Conversation,
 }
 
 impl<'s> Caller<'s> {
-    pub(super) fn new(connection: &'s Connection<ControlStream>, longest: usize) -> Caller<'s> {
+    pub(super) fn new(
+        connection: &'s Connection<ControlStream>,
+        node: Handle,
+        longest: usize,
+    ) -> Caller<'s> {
         let span =
             tracing::warn_span!(target: crate::log::HANDLE, "ctl", by = tracing::field::Empty);
         Caller {
@@ -75,31 +65,29 @@ impl<'s> Caller<'s> {
             connection,
             span,
             is_named: false,
-            spared: 0,
+            conversation: Conversation::with(node.into()),
         }
     }
 
-    /// Answers commands until `shutdown`, the end of the input, or the end of the node, when
-    /// `node` returns `None`.
-    pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
-        let mut stream = self.stream;
+    /// Answers commands until `shutdown`, or the end of the input.
+    pub(super) fn serve(mut self) -> io::Result<()> {
+        let stream = self.stream;
         let _in_span = self.span.clone().entered();
-        let is_connected = || !has_left(stream);
         loop {
-            let line = self.read_line()?;
-            let Some(node) = node() else { return Ok(()) };
-            if let Line::Whole(line) = &line
-                && let Some(command) = line.strip_prefix(b"attached ")
-            {
-                self.attached(node, command, &is_connected)?;
-            } else if is_watch(&line) && !self.set_waiting() {
-                self.send_line(
-                    "refused: too many callers watch this node: end some, or raise its limit of \
-                     open files",
-                )?;
-            } else if answer_line(&node, &line, self.longest, &mut stream, &is_connected)?
-                .is_break()
-            {
+            let command = match self.read_line()? {
+                Line::End => return Ok(()),
+                Line::Whole(line) => Command::of_line(&line),
+                Line::TooLong => {
+                    let why = format!("the line is longer than {} bytes", self.longest);
+                    Err(Failed::invalid(why).by(Cause::TooLarge))
+                }
+            };
+            let is_last = command == Ok(Command::Shutdown);
+            match command {
+                Ok(command) => self.carry_out(command, &|| !has_left(stream))?,
+                Err(failed) => self.send_answer(&Err(failed))?,
+            }
+            if is_last {
                 return Ok(());
             }
         }
@@ -118,113 +106,55 @@ impl<'s> Caller<'s> {
             && self.connection.set_waiting()
     }
 
-    /// Carries out a command that needs this connection. The node may end meanwhile.
-    fn attached(
-        &mut self,
-        node: impl Operate,
-        command: &[u8],
-        is_connected: Awaited<'_>,
-    ) -> io::Result<()> {
-        if command == b"saved" {
-            node.note_backup();
-            return self.send_line("ok");
-        }
-        if command == b"spared" {
-            return self.send_line(&format!("ok {}", self.spared));
-        }
-        if let Some(name) = command.strip_prefix(b"by ") {
-            if !std::mem::replace(&mut self.is_named, true) {
-                self.span.record("by", text::escape(&name[..name.len().min(128)]));
+    fn carry_out(&mut self, command: Command, is_connected: Awaited<'_>) -> io::Result<()> {
+        match &command {
+            Command::Introduce { name } if !std::mem::replace(&mut self.is_named, true) => {
+                let name = String::from_utf8_lossy(&name[..name.len().min(128)]);
+                self.span.record("by", text::one_line(&name));
             }
-            return self.send_line("ok");
-        }
-        if let Some(prefix) =
-            command.strip_prefix(b"copy ").and_then(|digits| hex::decode(digits).ok())
-        {
-            return self.send_line(&crate::command::locate_copy(&node, &prefix));
-        }
-        if let ["began", earliest, until, prefix] =
-            str::from_utf8(command).unwrap_or_default().splitn(4, ' ').collect::<Vec<_>>()[..]
-            && let (Ok(earliest), Ok(until), Ok(prefix)) =
-                (earliest.parse(), until.parse(), hex::decode(prefix))
-        {
-            return self
-                .send_line(&crate::command::locate_beginning(&node, &prefix, earliest, until));
-        }
-        let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();
-        if let Some(name @ ("init" | "init-from")) = words.next() {
-            let number = |before: &str| {
-                words.clone().find_map(|word| word.strip_prefix(before)?.parse().ok())
-            };
-            let timeout = number("").map(Duration::from_millis);
-            if name == "init" {
-                return self.send_line(&answer_init(&node, None, timeout, is_connected));
+            Command::Changes { within, .. } if !within.is_zero() && !self.set_waiting() => {
+                return self.send_answer(&Err(Failed::refused(
+                    "too many callers watch this node: end some, or raise its limit of open files",
+                )));
             }
-            let lock_wait = number("locks=").map(Duration::from_secs);
-            return self.init_from(&node, timeout, lock_wait, is_connected);
+            Command::InitFrom { timeout, lock_wait } => {
+                self.send_answer(&Ok(Reply::Done))?;
+                let mut backup = Chunks { input: &mut self.input, left: Some(0) };
+                let node = self.conversation.node();
+                let answer = init_from(node, &mut backup, (*timeout, *lock_wait), is_connected);
+                // The rest of a damaged backup must not be taken for commands.
+                io::copy(&mut backup, &mut io::sink())?;
+                return self.send_answer(&answer);
+            }
+            Command::Lock { .. } if !wait_for_start(self.conversation.node(), is_connected) => {
+                return Ok(());
+            }
+            Command::Lock { name, wait } => {
+                self.set_waiting();
+                return match hold(self.conversation.node(), name, *wait, is_connected) {
+                    Ok(lock) => self.hold(name, lock),
+                    Err(failed) => self.send_answer(&Err(failed)),
+                };
+            }
+            _ => {}
         }
-        if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse_sent)
-            && let Some(Command::Lock { name, ttl: wait }) = call.for_node
-        {
-            return match wait_for_start(&node, is_connected) {
-                true => self.lock(node, &name, wait, is_connected),
-                false => Ok(()),
-            };
-        }
-        let command = match Call::parse_sent(command).map(|call| call?.for_caller) {
-            Ok(Some(command)) => command,
-            Ok(None) => return self.send_line(&error_reply("this command cannot be attached")),
-            Err(mistake) => return self.send_line(&error_reply(&mistake.why)),
-        };
-        // The recording shows why a start takes long.
-        if !matches!(command, CallerCommand::Record { .. }) && !wait_for_start(&node, is_connected)
-        {
-            return Ok(());
-        }
-        let mut stream = Stream::of_node(&node, &command);
-        drop(node);
+        let (is_framed, mut is_in_line) = (command.is_framed(), false);
+        let mut piece = self.conversation.begin(command, is_connected);
         loop {
-            match stream.next_piece() {
-                Piece::Chunk(bytes) => self.send_chunk(&bytes)?,
-                Piece::Answer(line) => {
-                    self.spared = stream.spared();
-                    return self.send_line(&line);
+            match piece {
+                Piece::Chunk(bytes) if is_framed => self.send_chunk(&bytes)?,
+                Piece::Chunk(bytes) => {
+                    is_in_line = true;
+                    self.stream.write_all(&bytes)?;
                 }
+                // Without a line feed, no caller takes the line for whole.
+                Piece::End(Err(failed)) if is_in_line => {
+                    self.stream.write_all(format!(" {failed}").as_bytes())?;
+                    return Err(ErrorKind::OutOfMemory.into());
+                }
+                Piece::End(answer) => return self.send_answer(&answer),
             }
-        }
-    }
-
-    fn init_from(
-        &mut self,
-        node: &dyn Operate,
-        timeout: Option<Duration>,
-        lock_wait: Option<Duration>,
-        is_connected: Awaited<'_>,
-    ) -> io::Result<()> {
-        self.send_line("ok")?;
-        let mut backup = Chunks { input: &mut self.input, left: Some(0) };
-        let answer = answer_init(node, Some((&mut backup, lock_wait)), timeout, is_connected);
-        // The rest of a damaged backup must not be taken for commands.
-        io::copy(&mut backup, &mut io::sink())?;
-        self.send_line(&answer)
-    }
-
-    /// Waits for a lock, and holds it for the caller.
-    fn lock(
-        &mut self,
-        node: impl Operate,
-        name: &[u8],
-        wait: Duration,
-        is_connected: Awaited<'_>,
-    ) -> io::Result<()> {
-        self.set_waiting();
-        match node.hold(name, COMMAND_LOCK_TTL, wait, is_connected) {
-            Ok(Some(lock)) => {
-                drop(node);
-                self.hold(name, lock)
-            }
-            Ok(None) => self.send_line(&lock_busy_reply(name)),
-            Err(error) => self.send_line(&text::one_line(&error.to_string())),
+            piece = self.conversation.next_piece();
         }
     }
 
@@ -237,11 +167,11 @@ impl<'s> Caller<'s> {
             outlast_job(&lock, &descriptor);
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
-        match handle::wait(lock.unlock()) {
-            Ok(()) => self.send_line(&format!("ok {token}")),
-            Err(Error::Refused(Refusal::LeaseEnded)) => self.send_line(&lock_lost_reply(name)),
-            Err(error) => self.send_line(&text::one_line(&format!("{error}"))),
-        }
+        self.send_answer(&match handle::wait(lock.unlock()) {
+            Ok(()) => Ok(Reply::Token(token)),
+            Err(Error::Refused(Refusal::LeaseEnded)) => Err(Failed::lock_lost(name)),
+            Err(error) => Err(error.into()),
+        })
     }
 
     /// Answers each `remaining`, and returns the first other line.
@@ -266,8 +196,13 @@ impl<'s> Caller<'s> {
         self.stream.write_all(bytes)
     }
 
+    fn send_answer(&mut self, answer: &Answer) -> io::Result<()> {
+        answer.as_ref().err().into_iter().for_each(|failed| self.conversation.note(failed));
+        self.send_line(&Reply::line_of(answer))
+    }
+
     fn send_line(&mut self, line: &str) -> io::Result<()> {
-        writeln!(self.stream, "{line}")
+        self.stream.write_all(format!("{line}\n").as_bytes())
     }
 }
 
@@ -305,18 +240,6 @@ fn outlast_job(lock: &Lock, descriptor: &JobDescriptor) {
     while !lock.lease().is_void() && closed_at.elapsed() < COMMAND_LOCK_TTL {
         thread::sleep(LOCK_POLL_INTERVAL);
     }
-}
-
-/// Returns `true` for a command that waits for updates.
-fn is_watch(line: &Line) -> bool {
-    let Line::Whole(line) = line else { return false };
-    // Other lines can be long, and are parsed only once.
-    let has_name = line.windows(7).take(32).any(|word| word == b"changes");
-    let waits = |call: Call| match call.for_node {
-        Some(Command::Changes { within, .. }) => !within.is_zero(),
-        _ => false,
-    };
-    has_name && Call::parse_sent(line).ok().flatten().is_some_and(waits)
 }
 
 /// Whether the caller has closed the connection. One that has only ended its input still reads the

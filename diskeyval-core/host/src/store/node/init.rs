@@ -10,7 +10,7 @@ impl<A> Store<kind::Node<A>> {
     /// nothing, if there is a cluster already.
     ///
     /// Nodes cannot tell their first start from the loss of all their directories, so they wait for
-    /// this call, or for `diskeyval ctl init`. Make it once, at any one node, when an operator asks
+    /// this call, or for `diskeyval init`. Make it once, at any one node, when an operator asks
     /// for it. **A program that calls it at each start serves an empty cluster after such a loss**,
     /// as with [`Config::bootstrap`](diskeyval_proto::Config::bootstrap).
     ///

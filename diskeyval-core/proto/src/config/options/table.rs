@@ -40,9 +40,9 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => config.set_temporary();
         "voters N": "The number of voters [default: 3]"
             => discovery(config)?.voters = number(text)?;
-        "bootstrap": "Start an empty cluster without `ctl init`, also after a loss of all data. Only for tests and throwaway clusters"
+        "bootstrap": "Start an empty cluster without `init`, also after a loss of all data. Only for tests and throwaway clusters"
             => config.bootstrap = true;
-        "no-founding": "Never bootstrap a cluster, only join one. `ctl init` is refused"
+        "no-founding": "Never bootstrap a cluster, only join one. `init` is refused"
             => config.join = true;
         "replace-after-ms TIME": "How long a member may be silent before it is replaced [default: 10s]"
             => discovery(config)?.replace_after = time(text)?;
@@ -72,12 +72,14 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => config.advertise = Some(text.parse()?);
         "monitor HOST:PORT": "Metrics, health checks and a status page, over HTTP without a password"
             => config.monitor = Some(text.parse()?);
-        "control PATH": "The socket for `diskeyval ctl` [default: control.sock in the directory]"
+        "control PATH": "The socket for the command `diskeyval` [default: control.sock in the directory]"
             => config.control = Some(text.into());
         "allow-client NAME[=PREFIX]...": "A remote client that may read and write, or * for all. Give it to all nodes"
             => config.clients.push(text.parse()?);
         "allow-reader NAME[=PREFIX]...": "A remote client that may only read"
             => config.clients.push(ClientAccess { read_only: true, ..text.parse()? });
+        "allow-admin NAME...": "A remote client that may use all keys, and administer this node"
+            => config.clients.push(ClientAccess::to_administer(text)?);
         "memory-bytes SIZE": "The memory that this node may use [default: the limit of the process]"
             => config.limits.memory_bytes = Some(bytes(text)?);
         "state-bytes SIZE": "The quota for keys and values [default: a quarter of the memory]"

@@ -20,7 +20,7 @@ const MAX_QUOTED_KEY: usize = 200;
 impl Server<'_> {
     /// Returns the name by which the permissions of a client are found. An observer has none: it
     /// may do what a member may.
-    fn restricted_name(&self, conn: ConnId) -> Option<&str> {
+    pub(super) fn restricted_name(&self, conn: ConnId) -> Option<&str> {
         let (name, _) = self.transport.clients.client(conn)?;
         if self.transport.clients.is_observer(conn) { None } else { Some(name) }
     }
@@ -32,7 +32,7 @@ impl Server<'_> {
         check_bounds(range.start(), range.end(), self.limits)?;
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
 
-        if !self.transport.clients.access_of(name).any(|access| is_within(range, &access.prefix)) {
+        if !self.transport.clients.access_of(name).any(|access| access.covers(range)) {
             return denied(format!("the client {name} may not read these keys here"));
         }
         Ok(())

@@ -6,6 +6,8 @@ use alloc::string::String;
 use core::time::Duration;
 
 use crate::client::Uplink;
+use bytes::Bytes;
+
 use crate::config::ClientAccess;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
@@ -98,6 +100,15 @@ impl Engine {
             }
             Request::Journal(scope) => {
                 self.state.read_journal(asker, scope, deadline, &mut self.requests)
+            }
+            Request::Command(_) => {
+                let why = "only a client sends commands".into();
+                self.requests.refuse(asker, &request, Refusal::ByNode { why, is_temporary: false });
+            }
+            Request::ReplyToCommand(conn, reply) => {
+                let (clients, mut server) = self.clients();
+                clients.commands.reply(conn, reply, &mut server);
+                self.requests.answer(asker, Answer::Command(Ok(Bytes::new())));
             }
             Request::Survey(question) => self.survey(asker, question),
             Request::ReplyToSurvey(number, reply) => self.reply_to_survey(asker, number, reply),

@@ -80,6 +80,9 @@ impl Engine {
             }
             Delivery::ClientGone(conn) => {
                 self.feeds.forget(conn);
+                if let Some(effect) = self.clients.commands.forget(conn) {
+                    self.transport.push_effect(effect);
+                }
                 self.clients.on_disconnect(conn, &mut self.state.watches);
             }
         }

@@ -38,6 +38,8 @@ pub enum Doubt {
         /// The successor.
         node: NodeId,
     },
+    /// The connection of a client was lost after it had sent a command.
+    LinkLost,
     /// The write has taken effect, but its result could not be read.
     NoResult {
         /// Why it could not.
@@ -49,6 +51,9 @@ impl fmt::Display for Doubt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Doubt::Deadline { why } => write!(f, "the time ran out before an answer came: {why}"),
+            Doubt::LinkLost => {
+                f.write_str("the connection to the node was lost before an answer came")
+            }
             Doubt::Stopped => f.write_str("the node was stopped before an answer came"),
             Doubt::Halted(fault) => write!(f, "the node halted before an answer came: {fault}"),
             Doubt::SessionEnded => f.write_str(

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use diskeyval_host::command::{Call, text};
-use serde::Deserialize;
+use diskeyval_host::command::{Command, Failed, Listing, Page, Span, as_text, text};
+use diskeyval_mio::{Bytes, Expect, Op};
 
 use super::Pair;
-use super::writer::{Operation, as_text, ask, send_batch};
+use crate::commands::writes::decide;
 use crate::commands::{Target, print_part};
 use crate::exit::Failure;
 use crate::log;
@@ -64,31 +64,6 @@ impl Reason {
     }
 }
 
-#[derive(Deserialize)]
-struct Page {
-    revision: u64,
-    pairs: Vec<Found>,
-    more: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Found {
-    key: String,
-    value: Option<String>,
-    value_hex: Option<String>,
-    revision: u64,
-}
-
-impl Found {
-    fn value(&self) -> Option<Vec<u8>> {
-        match &self.value_hex {
-            Some(digits) => hex::decode(digits).ok(),
-            None => text::named(self.value.as_ref()?),
-        }
-    }
-}
-
 /// The pairs to set, each with the revision that its key has.
 struct Plan<'p> {
     /// The revision of the last read.
@@ -125,7 +100,7 @@ impl Between {
         &mut self,
         target: &mut dyn Target,
         pairs: &[Pair],
-    ) -> Result<Result<(u64, usize), String>, Failure> {
+    ) -> Result<Result<(u64, usize), Failed>, Failure> {
         // A key that fails its check has left the range, so this ends.
         loop {
             let Plan { revision, pairs: due, passed_over } = match self.plan(target, pairs)? {
@@ -142,12 +117,9 @@ impl Between {
                 return Ok(Ok((revision, 0)));
             }
             let operations = due.iter().flat_map(|(pair, revision)| {
-                [
-                    Operation::Check { check: text::name(&pair.key), revision: *revision },
-                    Operation::set(pair),
-                ]
+                [Op::check(pair.key.clone(), Expect::Revision(*revision)), pair.set()]
             });
-            match send_batch(target, operations)? {
+            match decide(target, operations.collect())? {
                 Ok(done) if !done.applied => {}
                 Ok(done) => {
                     self.pass_over(&passed_over);
@@ -181,7 +153,7 @@ impl Between {
         &mut self,
         target: &mut dyn Target,
         pairs: &'p [Pair],
-    ) -> Result<Result<Plan<'p>, String>, Failure> {
+    ) -> Result<Result<Plan<'p>, Failed>, Failure> {
         // Of several lines for a key, the last one counts.
         let mut unread = BTreeMap::new();
         pairs.iter().for_each(|pair| _ = unread.insert(&pair.key[..], pair));
@@ -189,32 +161,29 @@ impl Between {
         // Escapes take ten times as long as digits.
         let is_hex = pairs.iter().any(|pair| as_text(&pair.value).is_none());
         while let Some((&first, &last)) = unread.keys().next().zip(unread.keys().next_back()) {
-            let named = |command: &str| format!("{command}{}", if is_hex { " --hex" } else { "" });
-            // A range lacks its end, and a key after the last one may be too long.
-            let call = match first == last {
-                true => Call::of(&named("scan"), &[first, b"1"]),
-                false => Call::of(
-                    &named("range"),
-                    &[first, last, self.page_limit.to_string().as_bytes()],
-                ),
+            let [from, to] = [first, last].map(Bytes::copy_from_slice);
+            let (span, limit) = match first == last {
+                true => (Span::Prefix(from), Some(1)),
+                false => (Span::Between(from, to), Some(self.page_limit)),
             };
-            let page: Page = match ask(target, &call?)? {
+            let page: Page = match target.json(&Command::Page(Listing { span, limit, is_hex }))? {
                 Ok(page) => page,
                 Err(answer) => return Ok(Err(answer)),
             };
             // What is written from now on is no part of the mistake.
             (plan.revision, self.until) = (page.revision, self.until.min(page.revision));
             if self.until <= self.after {
-                return Ok(Err(format!(
-                    "refused: this cluster is only at revision {}: check the numbers",
+                let why = format!(
+                    "this cluster is only at revision {}: check the numbers",
                     page.revision
-                )));
+                );
+                return Ok(Err(Failed::refused(why)));
             }
             let (mut read_to, before) = (first.to_vec(), unread.len());
             for found in page.pairs {
-                read_to = text::named(&found.key).unwrap_or_default();
+                read_to = found.key_bytes();
                 let Some(pair) = unread.remove(&read_to[..]) else { continue };
-                if found.value().is_some_and(|value| value == pair.value) {
+                if found.value_bytes().is_some_and(|value| value == pair.value) {
                     continue;
                 }
                 if found.revision <= self.after {

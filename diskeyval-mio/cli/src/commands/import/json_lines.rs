@@ -8,7 +8,8 @@
 use std::cell::Cell;
 use std::io::{self, BufRead, Read};
 
-use diskeyval_host::command::{ImportFlags, Shallow, text};
+use crate::verbs::ImportFlags;
+use diskeyval_host::command::{Shallow, text};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;

@@ -1,6 +1,7 @@
 //! Collects what an import would lose, to refuse it before the first write.
 
-use diskeyval_host::command::{ImportFlags, text};
+use crate::verbs::ImportFlags;
+use diskeyval_host::command::text;
 
 use super::Item;
 use crate::exit::Failure;

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::redis::{Reply, read_reply};
 use super::sorter::Sorter;
-use super::writer::Operation;
+
 use super::*;
 
 /// Returns each item as a short text, or the error.
@@ -209,7 +209,8 @@ fn a_pipe_of_etcd_without_values_is_refused_whether_or_not_it_can_be_copied() {
 fn a_value_is_sent_in_at_most_twice_its_size() {
     let sent = |value: &[u8], seconds| {
         let pair = Pair { key: b"k".into(), value: value.into(), seconds };
-        serde_json::to_string(&Operation::set(&pair)).expect("JSON")
+        let line = diskeyval_host::command::Command::Batch(vec![pair.set()]).line();
+        line.strip_circumfix("batch [", ']').expect("one operation").to_owned()
     };
     assert_eq!(sent(b"\"\"", Some(1.5)), r#"{"set":"k","value":"\"\"","seconds":1.5}"#);
     assert_eq!(sent(b"a\0", Some(4e8)), r#"{"set":"k","hex":"6100","milliseconds":400000000000}"#);

@@ -1,18 +1,19 @@
 //! Writes the keys of an import in batches, and lists those that are left out.
 
-use std::borrow::Cow;
 use std::time::Duration;
 
-use diskeyval_host::command::{Call, ImportFlags, Retries, text};
+use crate::verbs::ImportFlags;
+use diskeyval_host::command::{Answer, Cause, Failed, Reply, Retries};
 use diskeyval_host::{is_in_queue, is_lock_key};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use diskeyval_mio::Op;
+use diskeyval_proto::internal::OpExt;
 
 use super::losses::left_out;
 use super::sorter::Sorter;
 use super::temporary::Temporary;
 use super::{Between, Checked, Item, Pair, Sink};
 use crate::commands::Target;
+use crate::commands::writes::decide;
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::{Counter, Progress};
@@ -22,11 +23,8 @@ use crate::table::count;
 const BATCH_KEYS: usize = 1000;
 const BATCH_BYTES: usize = 256 << 10;
 
-/// The longest TTL that `batch` takes as `seconds`.
-const TEN_YEARS: f64 = 315_360_000.0;
-
 const TOO_LARGE: &str =
-    "refused: the key or the value is larger than this node allows (`maxKey`, `maxValue`)";
+    "the key or the value is larger than this node allows (`maxKey`, `maxValue`)";
 
 pub(super) struct Writer<'t> {
     target: &'t mut dyn Target,
@@ -46,7 +44,7 @@ pub(super) struct Writer<'t> {
     lost: u64,
     may_be_partial: bool,
     /// The answer that has ended the import.
-    refusal: Option<String>,
+    refusal: Option<Failed>,
     progress: Option<Progress>,
 }
 
@@ -57,12 +55,11 @@ impl<'t> Writer<'t> {
         between: Option<Between>,
         flags: ImportFlags,
     ) -> Writer<'t> {
-        let (written, of_all) =
-            (Counter::default(), checked.map_or_default(|checked| format!(" of {}", checked.keys)));
+        let (written, total) = (Counter::default(), checked.map(|checked| checked.keys));
         let shown = written.clone();
         // The list of a dry run shows its progress.
         let progress = (!between.as_ref().is_some_and(|between| between.is_dry_run))
-            .then(|| Progress::start(move || format!("{}{of_all} keys are written", shown.get())));
+            .then(|| Progress::of_keys("importing".into(), move || (shown.get(), total)));
         Writer {
             target,
             between,
@@ -86,7 +83,7 @@ impl<'t> Writer<'t> {
     pub(super) fn write_all(
         mut self,
         source: impl FnOnce(Sink<'_>) -> Result<(), Failure>,
-    ) -> Result<String, Failure> {
+    ) -> Result<Answer, Failure> {
         // `--between` reads ranges, so the keys of a batch have to be neighbours.
         let done = match self.between.is_some() && !self.is_sorted {
             true => {
@@ -108,33 +105,34 @@ impl<'t> Writer<'t> {
         if let Some(between) = &self.between {
             between.report_passed_over();
         }
-        match (self.refusal, done) {
-            (Some(answer), _) if written == 0 => Ok(answer),
-            (Some(answer), _) => {
-                Ok(format!("unknown: only {are_written}: repeat the import ({answer})"))
+        let partly = |why: String| {
+            Err(if written == 0 { Failed::refused(why) } else { Failed::unknown(why) })
+        };
+        Ok(match (self.refusal, done) {
+            (Some(failed), _) if written == 0 => Err(failed),
+            (Some(failed), _) => {
+                partly(format!("only {are_written}: repeat the import ({failed})"))
             }
-            (None, Err(failure)) if written == 0 => Err(failure),
+            (None, Err(failure)) if written == 0 => return Err(failure),
             (None, Err(failure)) => {
                 // The exit code is that of the answer.
                 _ = failure.report();
-                Ok(format!("unknown: only {are_written}: repeat the import"))
+                partly(format!("only {are_written}: repeat the import"))
             }
-            (None, Ok(())) if self.too_large > 0 && written == 0 => Ok(TOO_LARGE.into()),
-            (None, Ok(())) if self.too_large > 0 => Ok(format!(
-                "unknown: {are_written}, and {} too large: store such values elsewhere, or raise \
-                 `maxValue`",
+            (None, Ok(())) if self.too_large > 0 && written == 0 => partly(TOO_LARGE.into()),
+            (None, Ok(())) if self.too_large > 0 => partly(format!(
+                "{are_written}, and {} too large: store such values elsewhere, or raise `maxValue`",
                 count(self.too_large, "is", "are")
             )),
-            (None, Ok(())) if self.lost > 0 => Ok(format!(
-                "{}: {are_written}, and the import is incomplete, as stderr shows: --partial \
-                 accepts that",
-                if written == 0 { "refused" } else { "unknown" }
+            (None, Ok(())) if self.lost > 0 => partly(format!(
+                "{are_written}, and the import is incomplete, as stderr shows: --partial accepts \
+                 that"
             )),
             (None, Ok(())) => Ok(match self.between.filter(|between| between.is_dry_run) {
-                Some(between) => format!("count {}", between.listed),
-                None => format!("ok {} {written}", self.revision),
+                Some(between) => Reply::Count(between.listed as u64),
+                None => Reply::Changed(self.revision, written),
             }),
-        }
+        })
     }
 
     fn take(&mut self, item: Item) -> Result<(), Failure> {
@@ -189,7 +187,8 @@ impl<'t> Writer<'t> {
         loop {
             let done = match &mut self.between {
                 Some(between) => between.write(self.target, pairs)?,
-                None => write(self.target, pairs)?.map(|revision| (revision, pairs.len())),
+                None => decide(self.target, pairs.iter().map(Pair::set).collect())?
+                    .map(|done| (done.revision, pairs.len())),
             };
             match done {
                 Ok((revision, count)) => {
@@ -198,11 +197,7 @@ impl<'t> Writer<'t> {
                     self.retries.succeeded();
                     return Ok(());
                 }
-                Err(answer)
-                    if answer == TOO_LARGE
-                        || answer.starts_with("refused: ")
-                            && answer.contains("bytes, and the limit is") =>
-                {
+                Err(failed) if failed.cause == Cause::TooLarge => {
                     return match pairs {
                         [pair] => self.take(Item::TooLarge(pair.key.clone())),
                         _ => pairs
@@ -217,101 +212,17 @@ impl<'t> Writer<'t> {
     }
 }
 
-/// Sets keys in one write. Returns its revision, or the answer if it has failed.
-pub(in crate::commands) fn write(
-    target: &mut dyn Target,
-    pairs: &[Pair],
-) -> Result<Result<u64, String>, Failure> {
-    Ok(send_batch(target, pairs.iter().map(Operation::set))?.map(|done| done.revision))
-}
-
-/// The answer to a batch.
-#[derive(Deserialize)]
-pub(super) struct Decided {
-    pub(super) revision: u64,
-    pub(super) applied: bool,
-}
-
-pub(super) fn send_batch<'p>(
-    target: &mut dyn Target,
-    operations: impl Iterator<Item = Operation<'p>>,
-) -> Result<Result<Decided, String>, Failure> {
-    let json = serde_json::to_vec(&Vec::from_iter(operations)).map_err(Failure::failed)?;
-    let call = Call::of("batch", &[&json])?;
-    drop(json);
-    ask(target, &call)
-}
-
-/// Returns the JSON that a command answers, or else its answer as text.
-pub(super) fn ask<A: DeserializeOwned>(
-    target: &mut dyn Target,
-    call: &Call,
-) -> Result<Result<A, String>, Failure> {
-    let answer = target.request(call)?;
-    Ok(serde_json::from_slice(&answer).map_err(|_| {
-        match answer.starts_with(b"error: the line is longer") {
-            true => TOO_LARGE.into(),
-            false => String::from_utf8_lossy(answer.trim_ascii_end()).into_owned(),
+impl Pair {
+    /// Returns the operation that writes it.
+    pub(super) fn set(&self) -> Op {
+        let (key, value) = (self.key.clone(), self.value.clone());
+        // Redis clients can give a key more than ten years.
+        match self
+            .seconds
+            .map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX))
+        {
+            Some(ttl) => Op::set_with_any_ttl(key, value.into(), ttl),
+            None => Op::set(key, value),
         }
-    }))
-}
-
-/// An operation of the command `batch`.
-#[derive(Serialize)]
-#[serde(untagged)]
-pub(super) enum Operation<'p> {
-    Check {
-        check: Cow<'p, str>,
-        revision: u64,
-    },
-    Set {
-        set: Cow<'p, str>,
-        #[serde(flatten)]
-        value: Encoded<'p>,
-        #[serde(flatten)]
-        ttl: Option<Ttl>,
-    },
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Encoded<'p> {
-    Value(&'p str),
-    Hex(String),
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Ttl {
-    Seconds(f64),
-    Milliseconds(i64),
-}
-
-impl Operation<'_> {
-    pub(super) fn set(Pair { key, value, seconds }: &Pair) -> Operation<'_> {
-        let value = as_text(value).map_or_else(|| Encoded::Hex(hex::encode(value)), Encoded::Value);
-        let ttl = seconds.map(|seconds| match seconds {
-            ..=TEN_YEARS => Ttl::Seconds(seconds),
-            _ => {
-                let ttl = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX);
-                Ttl::Milliseconds(i64::try_from(ttl.as_millis()).unwrap_or(i64::MAX))
-            }
-        });
-        Operation::Set { set: text::name(key), value, ttl }
     }
-}
-
-/// Returns a value as text, unless hexadecimal digits serve better: a node takes lines of twice the
-/// largest value, and escapes can take more.
-pub(super) fn as_text(value: &[u8]) -> Option<&str> {
-    str::from_utf8(value)
-        .ok()
-        .filter(|plain| !text::has_escape(plain) && added_by_escapes(value) <= value.len())
-}
-
-/// Returns by how many bytes a text grows in JSON, at most.
-fn added_by_escapes(text: &[u8]) -> usize {
-    text.iter()
-        .map(|byte| 5 * usize::from(*byte < b' ') + usize::from(matches!(byte, b'"' | b'\\')))
-        .sum()
 }

@@ -27,8 +27,8 @@ fn a_lock_without_a_command_is_refused_with_the_form_that_has_one() {
     let dev = Dev::start(&[]);
     let job = Job::of(&mut dev.command("ctl", &[]), "job").running();
     for caller in ["ctl", "client"] {
-        dev.fails(caller, &["lock", "free", "60"], 2, "lock K SECONDS COMMAND...");
-        dev.fails(caller, &["unlock", "job"], 2, "lock K SECONDS COMMAND...");
+        dev.fails(caller, &["lock", "free", "60"], 2, "lock NAME [WAIT] PROGRAM...");
+        dev.fails(caller, &["unlock", "job"], 2, "released when its program ends");
     }
     assert_eq!(dev.ask("ctl", &["count", "lock/"]), "count 1\n");
     assert_eq!(job.finish(), Some(0));
@@ -37,10 +37,7 @@ fn a_lock_without_a_command_is_refused_with_the_form_that_has_one() {
     let mut node = Node::of(diskeyval().args(["node", "--alone"]));
     for line in ["lock job 60", "unlock job"] {
         let answer = node.ask(line);
-        assert!(
-            answer.starts_with("error: ") && answer.contains("lock K SECONDS COMMAND..."),
-            "{answer}"
-        );
+        assert!(answer.starts_with("error: ") && answer.contains("is released when"), "{answer}");
     }
 }
 

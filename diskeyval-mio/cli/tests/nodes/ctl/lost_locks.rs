@@ -10,6 +10,8 @@ use super::Service;
 use crate::common::*;
 
 /// A script with a step that says when it gets SIGTERM. Both wait for the end of their input.
+const LOCK: &str = r#"attached timed ["lock","--","job","60"]"#;
+
 const STEPS: &str = r#"sh -c 'trap "echo terminated >&2; exit" TERM; echo started >&2; cat'; cat"#;
 
 fn take_the_lock(node: &Service) {
@@ -73,7 +75,7 @@ fn with_mock(script: &str, answer: fn(&str, bool) -> Option<&'static str>) -> (S
 #[test]
 fn a_command_is_ended_when_its_node_hangs() {
     let (_dir, mut job) = with_mock(STEPS, |line, has_started| match line {
-        "attached timed lock job 60" => Some("ok 7"),
+        LOCK => Some("ok 7"),
         "remaining" => Some(if has_started { "ok 5500" } else { "ok 3600000" }),
         _ => None,
     });
@@ -85,7 +87,7 @@ fn a_command_is_ended_when_its_node_hangs() {
 fn a_step_that_ignores_sigterm_is_killed_when_the_time_is_over() {
     let script = r#"sh -c 'trap "" TERM; echo "started" >&2; echo "step $$" >&2; exec cat'; cat"#;
     let (_dir, mut job) = with_mock(script, |line, has_started| match line {
-        "attached timed lock job 60" => Some("ok 7"),
+        LOCK => Some("ok 7"),
         "remaining" => Some(if has_started { "ok 300" } else { "ok 3600000" }),
         _ => None,
     });

@@ -19,14 +19,15 @@ fn piped(dev: &Dev, caller: &str, line: &str) -> Output {
 fn an_unknown_option_is_stored_only_after_two_dashes() {
     let dev = Dev::start(&[]);
     for caller in CALLERS {
-        for value in ["ada --ttl 60", "ada --data other", "ada EX 60", "--verbose"] {
+        for value in ["ada --tll 60", "ada EX 60", "--verbose"] {
             let words = Vec::from_iter(value.split(' '));
-            dev.fails(caller, &[&["set", "k"][..], &words].concat(), 2, "put `--` after `set`");
+            dev.fails(caller, &[&["set", "k"][..], &words].concat(), 2, "the form is `set KEY");
             assert_eq!(piped(&dev, caller, &format!("set k {value}")).status.code(), Some(2));
             assert_eq!(dev.ask(caller, &["count", ""]), "count 0\n");
 
-            dev.ask(caller, &[&["set", "--", "k"][..], &words].concat());
-            assert!(piped(&dev, caller, &format!("set -- l {value}")).status.success());
+            dev.ask(caller, &["set", "--", "k", value]);
+            let line = json!(["set", "--", "l", value]).to_string();
+            assert!(piped(&dev, caller, &line).status.success());
             for key in ["k", "l"] {
                 assert_eq!(dev.ask(caller, &["get", "--raw", key]), value);
                 dev.ask(caller, &["delete", key]);
@@ -65,12 +66,12 @@ fn the_input_of_a_node_is_checked_in_the_same_way() {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));
     node.set("k", "v");
     for line in
-        ["set k w --ttl 60", r#"set "k" w"#, r#"batch [{"set":"k","value":"\\xff"}]"#, "add visits"]
+        ["set k w EX 60", r#"set k "w""#, r#"batch [{"set":"k","value":"\\xff"}]"#, "add visits"]
     {
         assert!(node.ask(line).starts_with("error: "), "{line}");
     }
     assert_eq!(node.json("state"), json!({"k": "v"}));
-    assert!(node.ask("set -- k w --ttl 60").starts_with("ok "));
+    assert!(node.ask("set -- k --ttl").starts_with("ok "));
 }
 
 /// These are the lines of the `ctl` of the release before.
@@ -105,7 +106,7 @@ fn the_control_socket_takes_what_ctl_has_checked_or_escaped() {
         node.json("state"),
         json!({"k": "--verbose", "--": "v", "a b": r"\xff\n", r"\xff": r"C:\\x64"})
     );
-    assert!(ask("quit").contains("`ctl shutdown` stops the node"));
+    assert!(ask("quit").starts_with("error: "));
     assert_eq!(ask("shutdown"), "bye");
     assert_eq!(node.ended().code(), Some(0));
 }
@@ -144,7 +145,8 @@ fn a_shell_finds_the_files_in_the_line_that_certs_prints() {
     for (name, is_quoted) in [("it's my certs", true), ("plain", false)] {
         let printed =
             text(&run(&["certs", "--dir", &dir.file(name), "n1", "--client", "web"]).stdout);
-        let line = printed.lines().find(|line| line.contains("diskeyval client")).expect("a line");
+        let line =
+            printed.lines().find(|line| line.contains("diskeyval --connect")).expect("a line");
         let script =
             format!(r#"for word in {line}; do if test -f "$word"; then echo found; fi; done"#);
         let done = Command::new("sh").args(["-c", &script]).output().expect("it runs");

@@ -3,17 +3,12 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use diskeyval_core::record::FlightRecording;
-use diskeyval_core::{
-    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus,
-    Metrics, NodeId, Op, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View,
-    Watched,
-};
-use diskeyval_host::Lock;
-use diskeyval_host::command::{Awaited, Call, Operate};
-use diskeyval_mio::{Bytes, Config, Node, RenewalError};
+use diskeyval_core::{Batch, BatchResult, Error, Op, Read, View};
+use diskeyval_host::command::{Interposed, Operator};
+use diskeyval_mio::{Bytes, Config, LeaseId, Node};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config as Cases, TestRunner};
@@ -78,12 +73,13 @@ struct State {
 
 /// A node that notes each state of the keys, and lets programs write around the batches of a
 /// command.
-struct Observed<'n> {
-    node: &'n Node,
-    lease: &'n diskeyval_mio::Lease,
+#[derive(Clone)]
+struct Observed {
+    node: Node,
+    lease: LeaseId,
     prefix: String,
-    states: RefCell<[Vec<State>; KEYS]>,
-    meanwhile: RefCell<VecDeque<Vec<Write>>>,
+    states: Arc<Mutex<[Vec<State>; KEYS]>>,
+    meanwhile: Arc<Mutex<VecDeque<Vec<Write>>>>,
 }
 
 /// The range of a `delete --prefix`.
@@ -93,9 +89,15 @@ struct Deletion {
     has_copy: bool,
 }
 
-impl<'n> Observed<'n> {
-    fn new(node: &'n Node, lease: &'n diskeyval_mio::Lease, prefix: String) -> Observed<'n> {
-        Observed { node, lease, prefix, states: RefCell::default(), meanwhile: RefCell::default() }
+impl Observed {
+    fn new(node: &Node, lease: &diskeyval_mio::Lease, prefix: String) -> Observed {
+        Observed {
+            node: node.clone(),
+            lease: lease.id(),
+            prefix,
+            states: Arc::default(),
+            meanwhile: Arc::default(),
+        }
     }
 
     fn key(&self, key: usize) -> String {
@@ -103,14 +105,14 @@ impl<'n> Observed<'n> {
     }
 
     fn view(&self) -> View {
-        Operate::view_with(self.node, Read::Linearizable).expect("it serves")
+        self.node.view_with(Read::Linearizable).expect("it serves")
     }
 
     /// Carries out a batch, and notes the keys that it has changed.
     fn note(&self, batch: Batch, is_by_program: bool) -> BatchResult {
-        let result = Operate::batch(self.node, batch).expect("it serves");
+        let result = self.node.batch(batch).expect("it serves");
         let view = self.view();
-        for (key, states) in self.states.borrow_mut().iter_mut().enumerate() {
+        for (key, states) in locked(&self.states).iter_mut().enumerate() {
             let value = view.get(self.key(key).as_bytes()).map(|found| found.value.clone());
             if states.last().is_none_or(|last| last.value != value) {
                 states.push(State { since: result.revision, value, is_by_program });
@@ -138,23 +140,24 @@ impl<'n> Observed<'n> {
     }
 
     fn let_programs_write(&self) {
-        let writes = self.meanwhile.borrow_mut().pop_front();
+        let writes = locked(&self.meanwhile).pop_front();
         writes.into_iter().flatten().for_each(|write| self.write(write));
     }
 
     fn ask(&self, line: &str) -> String {
-        Call::parse(line.as_bytes()).expect("valid").expect("a command").answer(self).to_string()
+        let node = Operator::of(&self.node).interposed(Arc::new(self.clone()));
+        crate::common::answer_of(node, line, true)
     }
 
     fn delete_prefix(&self, saves_copy: bool, meanwhile: Vec<Vec<Write>>) -> Option<Deletion> {
         let after = self.view().revision();
-        self.meanwhile.replace(meanwhile.into());
+        *locked(&self.meanwhile) = meanwhile.into();
         let answer = self.ask(&format!(
-            "delete --prefix {} {}",
+            "delete --prefix {}{}",
             self.prefix,
-            if saves_copy { "" } else { "--no-copy" }
+            if saves_copy { "" } else { " --no-copy" }
         ));
-        self.meanwhile.take();
+        locked(&self.meanwhile).clear();
         let ["ok", until, count] = answer.split(' ').collect::<Vec<_>>()[..] else {
             panic!("{answer}")
         };
@@ -167,7 +170,7 @@ impl<'n> Observed<'n> {
 
     /// Returns whether the copies were needed.
     fn undo(&self, &Deletion { after, until, has_copy }: &Deletion) -> bool {
-        let before = self.states.borrow().clone();
+        let before = locked(&self.states).clone();
         let said = self.ask(&format!("undo {} {after} {until}", self.prefix));
         let answer: Value = serde_json::from_str(&said).unwrap_or_default();
         assert!(answer.is_object() || !has_copy && said.contains("nothing was changed"), "{said}");
@@ -176,7 +179,7 @@ impl<'n> Observed<'n> {
             let is_in = |list: &Value| list.as_array().is_some_and(|keys| keys.contains(&name));
             let is_restored = is_in(&answer["restored"]) || is_in(&answer["restoredWithTtl"]);
             let is_listed = answer.as_object().is_none_or(|lists| lists.values().any(is_in));
-            let now = self.states.borrow()[key].last().cloned().unwrap_or_default().value;
+            let now = locked(&self.states)[key].last().cloned().unwrap_or_default().value;
             let context =
                 format!("{name} after {after} until {until}: {states:?}, now {now:?}: {said}");
             let is_in_range = |state: &State| after < state.since && state.since <= until;
@@ -214,16 +217,7 @@ impl<'n> Observed<'n> {
     }
 }
 
-/// Passes calls on to the node.
-macro_rules! forward {
-    ($($name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
-        $(fn $name(&self, $($argument: $kind),*) -> $result {
-            Operate::$name(self.node, $($argument),*)
-        })*
-    };
-}
-
-impl Operate for Observed<'_> {
+impl Interposed for Observed {
     fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
         self.let_programs_write();
         let result = self.note(batch, false);
@@ -231,45 +225,13 @@ impl Operate for Observed<'_> {
         Ok(result)
     }
 
-    fn view(&self) -> Result<View, Error> {
+    fn before_view(&self) {
         self.let_programs_write();
-        Operate::view(self.node)
     }
+}
 
-    forward! {
-        id() -> &NodeId;
-        safety_copies() -> Option<diskeyval_host::command::SafetyCopies>;
-        is_client() -> bool;
-        submit(command: Command) -> Result<Outcome, Error>;
-        hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>)
-            -> Result<Option<Lock>, Error>;
-        scan(scan: Scan) -> Result<Page, Error>;
-        position(range: &KeyRange) -> Result<Position, Error>;
-        pins() -> diskeyval_host::command::Pins;
-        note_backup() -> ();
-        record() -> Option<FlightRecording>;
-        init(timeout: Duration, waits: Awaited<'_>) -> Result<bool, Error>;
-        init_from(backup: Backup, timeout: Duration, waits: Awaited<'_>) -> Result<u64, Error>;
-        get_with(key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
-        view_with(read: Read) -> Result<View, Error>;
-        watched(range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
-        backup() -> Result<BackupStream, Error>;
-        peers() -> Vec<Peer>;
-        members() -> Result<Vec<MemberStatus>, Error>;
-        leader_id() -> Option<NodeId>;
-        status() -> Result<Status, Error>;
-        metrics() -> Metrics;
-        snapshot(waits: Awaited<'_>) -> Result<u64, Error>;
-        transfer_leadership(to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
-        submit_change(change: MemberChange, timeout: Duration, waits: Awaited<'_>)
-            -> Result<u64, Error>;
-        recover_accepting_data_loss(timeout: Duration) -> Result<u64, Error>;
-        reload() -> Result<(), RenewalError>;
-        ready() -> bool;
-        wait_ready(timeout: Duration) -> Result<(), Error>;
-        is_stopping() -> bool;
-        quit() -> Result<(), Error>;
-    }
+fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().expect("no test has failed")
 }
 
 fn start(dir: &Scratch) -> (Node, diskeyval_mio::Lease) {
@@ -297,7 +259,7 @@ fn a_key_that_goes_and_comes_during_a_deletion_keeps_no_other_from_being_restore
     (0..KEYS).for_each(|key| observed.write(Write::Set(key)));
     let values = || {
         Vec::from_iter(
-            observed.states.borrow().iter().map(|states| states[states.len() - 1].value.clone()),
+            locked(&observed.states).iter().map(|states| states[states.len() - 1].value.clone()),
         )
     };
     let before = values();

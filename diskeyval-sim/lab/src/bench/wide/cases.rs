@@ -107,12 +107,12 @@ fn keys(run: &mut Run, key: fn(usize) -> Vec<u8>, value_len: usize) -> Outcome {
         receive(&mut store.watch_prefix("k/").await?, n).await
     })?;
     run.time("mirror", async |store| Ok(store.mirror("k/").await.map(drop)?))?;
-    run.command("command: keys", 1, "keys k/", "ok")?;
-    run.command("command: export", 1, "export k/", "ok")?;
-    run.command("command: state", 1, "state", "{")?;
-    run.command("command: usage", 1, "usage", "{")?;
-    run.command("command: backup", 1, "backup -", "ok")?;
-    run.command("command: delete --prefix", 1, "delete --prefix k/", "ok")
+    run.command("command: keys", 1, "attached keys k/", false)?;
+    run.command("command: export", 1, "attached export k/", false)?;
+    run.command("command: state", 1, "state", false)?;
+    run.command("command: usage", 1, "usage", false)?;
+    run.command("command: backup", 1, "attached backup -", false)?;
+    run.command("command: delete --prefix", 1, "delete --prefix k/ --no-copy", false)
 }
 
 fn counters(run: &mut Run) -> Outcome {
@@ -139,8 +139,8 @@ fn counters(run: &mut Run) -> Outcome {
             store.scan(Scan::from(KeyRange::prefix("f/")).limit(1), Read::Linearizable).await?;
         Ok(store.delete(first.pairs.first().ok_or("the feed is empty")?.0.clone()).await?)
     })?;
-    run.command("command: 10 history", 10, "history n", "{")?;
-    run.command("command: largest", 1, "largest", "[")
+    run.command("command: 10 history", 10, "history n", false)?;
+    run.command("command: largest", 1, "largest", false)
 }
 
 fn transactions(run: &mut Run) -> Outcome {
@@ -193,8 +193,8 @@ fn locks(run: &mut Run) -> Outcome {
         run.each("take 3 N locks", 3 * n, async |store, i| Ok(store.lock(key(i), HOUR).await?))?;
     run.each("300 set beside them", 300, async |store, _| Ok(store.set("k", "v").await?))?;
     run.each("holder of N", n, async |store, i| Ok(store.holder(key(i)).await?))?;
-    run.command("command: 10 locks", 10, "locks", "[")?;
-    run.command("command: 10 status", 10, "status", "{")?;
+    run.command("command: 10 locks", 10, "locks", false)?;
+    run.command("command: 10 status", 10, "status", false)?;
     run.each("unlock them", 3 * n, async |_, _| Ok(held.pop().ok_or("no lock")?.unlock().await?))?;
     run.time("5 N keys of one lease, and its end", async |store| {
         let lease = store.lease(HOUR).await?;
@@ -284,7 +284,7 @@ fn refusals(run: &mut Run) -> Outcome {
         refused(store.transaction(body).await)
     })?;
     let names: String = (0..n).map(|i| format!(" n{i}")).collect();
-    run.command("command: reconfigure with N names", 1, &format!("reconfigure{names}"), "refused")
+    run.command("command: reconfigure with N names", 1, &format!("reconfigure{names}"), true)
 }
 
 fn redis_keys(run: &mut Run) -> Outcome {

@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use diskeyval_host::command::{Call, Piece, Stream};
+use diskeyval_host::command::{Command, Conversation, Operator, Piece};
 use diskeyval_host::store::Store;
 use diskeyval_host::wait;
 use rustix::time::{ClockId, clock_gettime};
@@ -126,40 +126,31 @@ impl Run {
         })
     }
 
-    /// Times a line of `ctl` or `client`, without the process and its socket. A client leaves out
-    /// what only nodes can do.
+    /// Times a line of the control socket, without the process and that socket. A client leaves out
+    /// what its own calls cannot do.
     pub(super) fn command(
         &mut self,
         name: &'static str,
         times: usize,
         line: &str,
-        answer: &str,
+        is_refused: bool,
     ) -> Outcome {
-        let call =
-            Call::parse(line.as_bytes()).map_err(|mistake| mistake.why)?.ok_or("no command")?;
+        let command = Command::of_line(line.as_bytes())?;
         let is_client = self.target.store.as_ref().is_client();
-        if is_client && !call.given.row.is_for_clients() {
+        let once = async |store: &Store<()>, _| {
+            let mut conversation = Conversation::with(Operator::of(store));
+            let mut piece = conversation.begin(command.clone(), &|| true);
+            while let Piece::Chunk(_) = piece {
+                piece = conversation.next_piece();
+            }
+            match piece {
+                Piece::End(end) if end.is_ok() != is_refused => Ok(()),
+                other => Err(format!("{other:.200?}").into()),
+            }
+        };
+        if is_client && !command.is_for_clients() {
             return Ok(());
         }
-        let once = async |store: &Store<()>, _| {
-            let given = match &call.for_caller {
-                None => call.answer(store).to_string(),
-                Some(command) => {
-                    let begin = if is_client {
-                        Stream::of_client
-                    } else {
-                        |node, command: &_| Stream::of_node(node, command)
-                    };
-                    let mut stream = begin(store, command);
-                    loop {
-                        if let Piece::Answer(line) = stream.next_piece() {
-                            break line;
-                        }
-                    }
-                }
-            };
-            if given.starts_with(answer) { Ok(()) } else { Err(format!("{given:.200}").into()) }
-        };
         self.each(name, times, once).map(drop)
     }
 

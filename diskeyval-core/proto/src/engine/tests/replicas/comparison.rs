@@ -120,7 +120,11 @@ fn request_after(
         Request::Watch { .. } => ("Journal", Request::Journal(None)),
         Request::Journal(_) => ("Survey", Request::Survey("?".into())),
         Request::Survey(_) => ("ReplyToSurvey", Request::ReplyToSurvey(1, "!".into())),
-        Request::ReplyToSurvey(..) => ("Snapshot", Request::Snapshot),
+        Request::ReplyToSurvey(..) => ("Command", Request::Command("status".into())),
+        Request::Command(_) => {
+            ("ReplyToCommand", Request::ReplyToCommand(crate::ConnId(0), "!".into()))
+        }
+        Request::ReplyToCommand(..) => ("Snapshot", Request::Snapshot),
         Request::Snapshot => {
             ("TransferLeadership", Request::TransferLeadership { to: Some(id("nobody")) })
         }

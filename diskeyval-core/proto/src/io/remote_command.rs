@@ -1,0 +1,39 @@
+//! A command that a remote client has sent, with the rights of that client.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use bytes::Bytes;
+
+use crate::config::ClientAccess;
+use crate::types::KeyRange;
+
+/// What a remote client asks of the driver.
+#[derive(Clone, Hash)]
+pub struct RemoteCommand {
+    /// The name in the certificate of the client.
+    pub client: String,
+    pub(crate) access: Vec<ClientAccess>,
+    /// What the client has sent.
+    pub request: Bytes,
+}
+
+impl RemoteCommand {
+    /// Returns `true` if the client may administer this node.
+    pub fn is_of_admin(&self) -> bool {
+        self.access.iter().any(|access| access.admin)
+    }
+
+    /// Returns `true` if the client may read all keys of a range.
+    pub fn may_read(&self, range: &KeyRange) -> bool {
+        self.access.iter().any(|access| access.covers(range))
+    }
+}
+
+/// Leaves out the request, which may have keys and values.
+impl fmt::Debug for RemoteCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RemoteCommand").field("client", &self.client).finish_non_exhaustive()
+    }
+}
