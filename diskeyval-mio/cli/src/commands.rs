@@ -157,12 +157,8 @@ pub(crate) fn run(target: &mut dyn Target, action: &Action, source: Source) -> R
             let between =
                 between.map(|(after, until)| import::Between::new(after, until, *is_dry_run));
             match import::run(target, file, *flags, between.transpose()?, source)? {
-                // A pipe has got the list of a dry run, and its length is no further line of it.
-                Ok(Reply::Count(_))
-                    if terminal::style() == Style::Data && !terminal::is_pretty() =>
-                {
-                    Ok(())
-                }
+                // A dry run has printed its list, and the length is no further line of that.
+                Ok(Reply::Count(_)) if terminal::style() == Style::Data => Ok(()),
                 answer => output::conclude(answer, true),
             }
         }

@@ -43,7 +43,8 @@ impl Progress {
         })
     }
 
-    /// Shows a number of keys, and its part of a total. `measure` may block.
+    /// Shows a number of keys and its part of a total, below a label that is never cut. `measure`
+    /// may block.
     pub(crate) fn of_keys(
         label: String,
         mut measure: impl FnMut() -> (u64, Option<u64>) + Send + 'static,
@@ -54,8 +55,8 @@ impl Progress {
             bar.set_position(done);
             total.into_iter().for_each(|total| bar.set_length(total));
             match total {
-                Some(_) => "[{bar:12}] {pos} of {len} keys, {eta} left; {wide_msg}",
-                None => "{spinner} {pos} keys in {elapsed}; {wide_msg}",
+                Some(_) => "{msg}\n[{bar:12}] {pos} of {len} keys, {eta} left",
+                None => "{msg}\n{spinner} {pos} keys in {elapsed}",
             }
         })
     }

@@ -3,6 +3,7 @@
 
 mod action;
 mod grammar;
+pub(crate) mod habits;
 mod line;
 #[cfg(test)]
 mod tests;
@@ -38,7 +39,7 @@ pub(crate) enum Verb {
         #[arg(value_parser = bytes())]
         key: Bytes,
         /// Print only the bytes of the value, also after `ctl` and at a terminal
-        #[arg(long)]
+        #[arg(long, alias = "print-value-only")]
         raw: bool,
         /// Read all keys that begin with KEY, as `scan` does
         #[arg(long, conflicts_with = "raw")]
@@ -85,6 +86,7 @@ pub(crate) enum Verb {
         how: Listed,
     },
     /// Count the keys with a prefix
+    #[command(alias = "dbsize")]
     Count(Prefix),
     /// Show each update of the keys with a prefix; at a prompt, until Enter
     Watch {
@@ -137,6 +139,7 @@ pub(crate) enum Verb {
         new: Bytes,
     },
     /// Add 1, or BY, to the number in a key
+    #[command(alias = "incrby")]
     Incr {
         #[arg(value_parser = bytes())]
         key: Bytes,
@@ -229,6 +232,7 @@ The exit code is that of PROGRAM (128 + N after a signal N), or:
     },
 
     /// Say whether the cluster serves, and all is well
+    #[command(alias = "ping")]
     Health {
         #[command(flatten)]
         nodes: Nodes,

@@ -42,7 +42,7 @@ pub(crate) struct Options {
 
     /// Addresses of nodes, separated by commas; the port is 8050 by default. One is enough
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = values::address)]
-    #[arg(help_heading = REMOTE)]
+    #[arg(alias = "endpoints", help_heading = REMOTE)]
     pub(crate) connect: Vec<Address>,
 
     /// The member that has to answer [default: any]
@@ -213,7 +213,10 @@ pub(crate) fn read(mut words: Vec<OsString>) -> Option<Result<Call, Failure>> {
         (Some("backup"), Some("verify" | "export" | "help") | None) | (Some("recover"), _) => {
             return None;
         }
-        (Some(name), _) if verbs.find_subcommand(name.to_ascii_lowercase()).is_some() => {
+        (Some(name), _)
+            if verbs.find_subcommand(name.to_ascii_lowercase()).is_some()
+                || verbs::habits::hint(name).is_some() =>
+        {
             (Caller::Short, places.first())
         }
         _ => return None,
@@ -324,7 +327,7 @@ impl Parsing {
         let (added, used) =
             variables::of_options(&options, wanted, &typed, |name| env::var_os(name));
         let first = usize::from(self.has_verb);
-        let (action, given) = if added.is_empty() {
+        let (mut action, given) = if added.is_empty() {
             (action, given)
         } else {
             self.words.splice(first..first, added);
@@ -333,6 +336,9 @@ impl Parsing {
         let options = Options::from_arg_matches(&given).map_err(Failure::input)?;
         if options.timeout() < Some(Duration::from_millis(10)) && options.timeout().is_some() {
             return Err(Failure::input("the timeout is too short: give at least 10ms"));
+        }
+        if let Some(Action::AwaitHealth { within: within @ Duration::MAX, .. }) = &mut action {
+            *within = options.timeout.unwrap_or(*within);
         }
         if options.prints_json {
             terminal::set_style(Style::Json);

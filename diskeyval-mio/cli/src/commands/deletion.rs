@@ -1,6 +1,8 @@
 //! `delete --prefix`, and whether and how it can be undone. That goes to stderr, since scripts read
 //! the answer.
 
+use std::io::{self, IsTerminal};
+
 use diskeyval_host::command::{
     Answer, Cause, Changes, Command, Failed, FailureKind, Listing, Page, Reply, Span,
     prefix_of_locks, text,
@@ -58,11 +60,13 @@ pub(super) fn run(
     if is_dry_run {
         return conclude(target.ask(&command)?, false);
     }
+    // Only a terminal gets a bar.
+    let all = io::stderr().is_terminal().then(|| count(target, prefix)).flatten().unwrap_or(0);
     // Finding room for the copy takes a while, and what programs delete meanwhile is no part of
     // this deletion.
     let before = first_page(target, prefix)?.unwrap_or(page).revision;
     let deletion = Deletion { prefix: prefix.clone(), before, copy };
-    let progress = deletion.show(target.place().clone());
+    let progress = deletion.show(target.place().clone(), all);
     let answer = target.ask(&command)?;
     drop(progress);
     let concluded = conclude(answer.clone(), true);
@@ -92,8 +96,8 @@ fn count(target: &mut dyn Target, prefix: &[u8]) -> Option<u64> {
 
 impl Deletion {
     /// Shows the way back meanwhile. It stays on the screen if a signal ends this process.
-    fn show(&self, place: Place) -> Progress {
-        let (prefix, mut all) = (self.prefix.clone(), 0);
+    fn show(&self, place: Place, mut all: u64) -> Progress {
+        let prefix = self.prefix.clone();
         let label = format!("the way back: undo {} {}", text::quoted(&prefix), self.before);
         Progress::of_keys(label, move || {
             let left = place.open().ok().and_then(|mut other| count(&mut *other, &prefix));

@@ -44,8 +44,12 @@ pub(super) fn ask(target: &mut dyn Target, command: &Command) -> Result<(), Fail
             return conclude_as(&Reply::Batch(decided), outcome, true);
         }
         (answer, _) => {
-            if let (Ok(Reply::Count(0)), Command::Count { prefix }) = (&answer, command) {
-                listing::note_pattern(prefix);
+            match (&answer, command) {
+                (Ok(Reply::Count(0)), Command::Count { prefix }) => listing::note_pattern(prefix),
+                (Ok(Reply::Found(_, false)), Command::Delete { key }) if key.contains(&b'*') => {
+                    crate::log::notice("a key is no pattern: `delete --prefix` deletes many");
+                }
+                _ => {}
             }
             return conclude(answer, command.has_effect());
         }

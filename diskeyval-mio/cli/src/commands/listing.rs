@@ -84,6 +84,8 @@ pub(super) fn one(target: &mut dyn Target, key: &Bytes) -> Result<(), Failure> {
 pub(super) fn note_pattern(prefix: &[u8]) {
     if prefix.contains(&b'*') {
         log::notice("no key begins with this prefix, and it is no pattern: leave out the `*`");
+    } else if prefix == b"0" {
+        log::notice("no key begins with 0, which is a prefix and no cursor: leave it out");
     }
 }
 

@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use diskeyval_host::command::{Answer, Command, Failed, Health, Reply, text};
+use diskeyval_host::command::{Answer, Cause, Command, Failed, Health, Reply, text};
 use diskeyval_mio::NodeId;
 use serde_json::{Value, json};
 
@@ -26,7 +26,8 @@ fn at_each<T: Send>(
 ) -> Result<Vec<OfMember<T>>, Failure> {
     let Place::Cluster(cluster) = place else {
         return Err(Failure::input(
-            "--all reaches the other members as a client: give --connect, with a secret or certificates",
+            "--all reaches the other members as a client: give --connect, with a secret or \
+             certificates",
         ));
     };
     let members = cluster.members()?;
@@ -34,7 +35,11 @@ fn at_each<T: Send>(
         let client = cluster.at(member)?;
         let answer = ask(&Place::Cluster(Box::new(client.clone())));
         client.end();
-        answer
+        // To a client that may use only one node, that node's absence looks like a lost majority.
+        answer.map_err(|failed| match failed.cause {
+            Cause::Election => Failed::refused(failed.why.trim_prefix("no quorum: ")),
+            _ => failed,
+        })
     };
     Ok(thread::scope(|threads| {
         let asking =

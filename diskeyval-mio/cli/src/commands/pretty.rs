@@ -388,6 +388,9 @@ fn queue(look: &Value) -> String {
     let jobs = items(&look["jobs"]);
     let listed = (!jobs.is_empty())
         .then(|| cut_table(["STATE", "ID", "TRIES", "DUE", "BODY"], jobs.iter().map(row)));
+    if ["waiting", "claimed", "dead"].iter().all(|state| look[state] == 0) {
+        return "no queue with exactly this prefix has a job\n".into();
+    }
     format!(
         "{}{} waiting, {} claimed, {} dead\n",
         listed.unwrap_or_default(),

@@ -36,7 +36,10 @@ impl Socket {
 }
 
 fn no_node() -> Failure {
-    Failure::input("there is no node: give its directory as --data, or an address as --connect")
+    Failure::input(
+        "there is no node: give its directory as --data, or an address as --connect (for `lock`, \
+         before the program)",
+    )
 }
 
 /// Returns the only one among a directory and those in another in which a node runs.

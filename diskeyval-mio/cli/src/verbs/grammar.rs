@@ -9,7 +9,7 @@ use clap::{Arg, ArgMatches, Command, FromArgMatches, Subcommand};
 use diskeyval_host::describe_lookalike;
 
 use super::line::{self, Quoting};
-use super::{Action, Verb};
+use super::{Action, Verb, habits};
 
 /// Why words are no command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,8 +131,10 @@ pub(crate) fn positionals<'w>(
             return Some(place);
         } else {
             is_after_dashes = word == b"--";
-            let is_it =
-                |arg: &&Arg| arg.get_long().is_some_and(|long| long.as_bytes() == &word[2..]);
+            let is_it = |arg: &&Arg| {
+                let mut names = arg.get_all_aliases().into_iter().flatten().chain(arg.get_long());
+                names.any(|name| name.as_bytes() == &word[2..])
+            };
             let takes = |arg: &Arg| arg.get_num_args().map_or(1, |range| range.min_values());
             skipped = options
                 .iter()
@@ -190,7 +192,12 @@ fn explain(error: &clap::Error, verbs: &Command, words: &[OsString]) -> String {
                     .into()
             }
             "quoted" => "`quoted` is not needed: a key in a line may have quotation marks".into(),
-            _ => format!("{first:?} is no command: `help` lists them"),
+            _ => {
+                format!(
+                    "{first:?} is no command: {}",
+                    habits::hint(&first).unwrap_or("`help` lists them")
+                )
+            }
         };
     };
     let (name, argument) = (verb.get_name(), named(ContextKind::InvalidArg));
@@ -220,7 +227,7 @@ fn explain(error: &clap::Error, verbs: &Command, words: &[OsString]) -> String {
             format!("{argument} and {} exclude each other", named(ContextKind::PriorArg))
         }
         ErrorKind::ValueValidation if let Some(why) = error.source() => {
-            format!("{argument} is invalid: {why}")
+            format!("{} is invalid: {why}", argument.replace(['[', ']'], ""))
         }
         ErrorKind::InvalidValue if named(ContextKind::ValidValue).is_empty() => {
             format!("{argument} has no value: is a variable not set?")
@@ -230,5 +237,7 @@ fn explain(error: &clap::Error, verbs: &Command, words: &[OsString]) -> String {
         }
         other => format!("{argument}: {other}"),
     };
-    format!("{}; {}", why.trim_prefix(": ").replace(['<', '>'], ""), form(verb))
+    let hint = habits::hint(name).filter(|_| error.kind() == ErrorKind::UnknownArgument);
+    let hint = hint.map_or_default(|hint| format!("; {hint}"));
+    format!("{}{hint}; {}", why.trim_prefix(": ").replace(['<', '>'], ""), form(verb))
 }

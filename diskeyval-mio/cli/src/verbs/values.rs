@@ -1,7 +1,7 @@
 //! The kinds of arguments. No error repeats what was given: it may be a value in the wrong place.
 
 use std::ffi::OsString;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use diskeyval_mio::{Address, Bytes, Expiry, Timestamp};
@@ -39,7 +39,13 @@ pub(super) fn ttl(text: &str) -> Result<Duration, &'static str> {
 
 pub(super) fn date(text: &str) -> Result<Timestamp, &'static str> {
     let date = humantime::parse_rfc3339(text);
-    date.map(Timestamp::from).map_err(|_| "give a date in UTC, such as 2027-03-01T00:00:00Z")
+    match date.map_err(|_| "give a date in UTC, such as 2027-03-01T00:00:00Z")? {
+        // A mistyped year would delete the key.
+        date if date < UNIX_EPOCH + crate::backup::since_1970() => {
+            Err("this date has passed: `delete` deletes a key")
+        }
+        date => Ok(date.into()),
+    }
 }
 
 pub(super) fn expiry(text: &str) -> Result<Expiry, &'static str> {

@@ -254,7 +254,10 @@ impl Node {
     /// effect. On a slow machine an answer may come too late, and the same is written again.
     pub(crate) fn set(&mut self, key: &str, value: &str) {
         until("a write is committed", || {
-            let answer = self.ask(serde_json::json!(["set", "--", key, value]).to_string());
+            let answer = self.ask(match value.contains(' ') {
+                true => serde_json::json!(["set", key, value]).to_string(),
+                false => format!("set {key} {value}"),
+            });
             let is_known =
                 ["ok ", "refused: ", "unknown: "].iter().any(|word| answer.starts_with(word));
             assert!(is_known, "{answer}");

@@ -80,7 +80,7 @@ fn three_processes_are_one_store() {
     );
     assert_eq!(n1.ask("getlocal k"), "value one");
     assert!(n2.ask("cas k - two").starts_with("mismatch "));
-    assert!(n2.ask("cas k one two words").starts_with("ok "));
+    assert!(n2.ask(r#"["cas","k","one","two words"]"#).starts_with("ok "));
     assert!(n3.ask("cas new - x").starts_with("ok "));
     assert_eq!(n1.ask("get k"), "value two words");
     assert!(n1.ask("delete k").ends_with(" found"));

@@ -18,12 +18,12 @@ use crate::three_nodes::{Cluster, answer, token};
 /// Checks that a node names `init` in its log, its errors and `health`. Each of the two answers
 /// takes longer than the grace period.
 fn waits_for_init(node: &mut Node) {
-    node.error_with("diskeyval ctl init");
-    node.refuses("set k v", "diskeyval ctl init");
+    node.error_with("diskeyval init");
+    node.refuses("set k v", "diskeyval init");
     let health = node.ask("health");
     assert!(
         health.starts_with("unhealthy: ")
-            && health.contains("diskeyval ctl init")
+            && health.contains("diskeyval init")
             && health.contains("backup"),
         "{health}"
     );
@@ -199,7 +199,7 @@ fn init_never_ignores_a_backup() {
         let same = pipe.try_clone().expect("a descriptor");
         is_refused(r#""$DKV" ctl init"#, same.into(), "`init --from -`");
     }
-    is_refused(r#""$DKV" ctl init --from $UNSET"#, Stdio::null(), "`init --from FILE`");
+    is_refused(r#""$DKV" ctl init --from $UNSET"#, Stdio::null(), "--from FILE has no value");
     is_refused(r#""$DKV" ctl init --from "$UNSET""#, Stdio::null(), "is a variable not set?");
     assert!(!run(r#""$DKV" ctl init --from absent.dkv"#, Stdio::null()).status.success());
 

@@ -232,7 +232,7 @@ fn commands_in_the_manual_have_options_that_exist() {
             seen += 1;
             // A program that runs with a lock has options of its own.
             let options = given
-                .split([' ', '`'])
+                .split([' ', '`', ';'])
                 .take_while(|word| !word.starts_with("./") && *word != "--")
                 .filter(|word| word.starts_with("--"))
                 .map(|word| word.split_once('=').map_or(word, |(option, _)| option));

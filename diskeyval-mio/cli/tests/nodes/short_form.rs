@@ -85,6 +85,26 @@ fn json_has_the_revision_and_the_ttl_which_the_flags_of_set_use() {
 }
 
 #[test]
+fn the_habits_of_other_stores_work_or_name_the_right_form() {
+    let dev = Dev::start(&[]);
+    prints(&dev, "d incrby hits 5", "5\n");
+    prints(&dev, "d dbsize", "1\n");
+    prints(&dev, "d get hits --print-value-only", "5");
+    for (line, hint) in [
+        ("set hits 1 EX 60", "--ttl"),
+        ("SETNX hits 1", "--if-absent"),
+        ("rename hits other", "`batch`"),
+        ("decr hits", "`incr KEY -1`"),
+        ("snapshot save file", "`backup FILE`"),
+        ("set hits 1 --expires-at 2020-01-01T00:00:00Z", "has passed"),
+    ] {
+        let done = shell(&dev, &format!("d {line}"));
+        assert!(done.status.code() == Some(2) && text(&done.stderr).contains(hint), "{done:?}");
+    }
+    prints(&dev, "d get hits", "5");
+}
+
+#[test]
 fn a_listing_has_all_keys_for_each_reader() {
     let dev = Dev::start(&[]);
     prints(&dev, r#"seq -f '{"key":"u/%04.0f","value":"v"}' 2500 | d import -"#, "");

@@ -10,7 +10,7 @@ use super::Service;
 use crate::common::*;
 
 /// A script with a step that says when it gets SIGTERM. Both wait for the end of their input.
-const LOCK: &str = r#"attached timed ["lock","--","job","60"]"#;
+const LOCK: &str = r#"attached timed ["lock","--","job","60.000"]"#;
 
 const STEPS: &str = r#"sh -c 'trap "echo terminated >&2; exit" TERM; echo started >&2; cat'; cat"#;
 

@@ -20,13 +20,13 @@ pub(super) async fn of_the_release_before(caller: &mut Caller) -> Result<(), Err
         1 => _ = store.set("app/verbs/count", value).await?,
         2 => _ = store.set_with(format!("{FEED}00c{value}"), "no entry", TTL).await?,
         3 => {
-            let append_if_few = |tx: &mut Transaction| {
+            let write_if_few = |tx: &mut Transaction| {
                 if tx.count(KeyRange::feed(FEED))? < 8 {
-                    tx.append(FEED, value.clone());
+                    tx.set("app/verbs/few", value.clone());
                 }
                 Ok::<_, Error>(())
             };
-            store.transaction(append_if_few).await?;
+            store.transaction(write_if_few).await?;
         }
         _ => _ = store.batch(Op::append(FEED, value)).await?,
     }

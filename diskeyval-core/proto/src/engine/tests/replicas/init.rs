@@ -69,7 +69,7 @@ fn replicas_wait_and_name_init_and_one_call_at_any_of_them_founds_without_anothe
         assert!(fleet.has_no_cluster());
         for node in 0..4 {
             let standing = fleet.engine(node).status().standing;
-            assert_matches!(&standing, Standing::Founding(why) if why.contains("ctl init"));
+            assert_matches!(&standing, Standing::Founding(why) if why.contains("diskeyval init"));
         }
         let began = fleet.world.now;
         let ticket = fleet.world.ask(asked, Request::Init, BUDGET);
