@@ -85,8 +85,17 @@ pub(crate) fn parse_verb(
 ) -> Result<(Action, ArgMatches), Mistake> {
     // A verb with a value has no flag for help, since `set K "$V"` must not succeed by that.
     let help;
+    let are_options = |verb, words: &[OsString]| {
+        let options = Vec::from_iter(
+            verbs.find_subcommand(verb).into_iter().flat_map(Command::get_arguments),
+        );
+        let bytes = words.iter().map(|word| word.as_encoded_bytes());
+        !words.iter().any(|word| word == "--") && positionals(bytes, &options).next().is_none()
+    };
     let words = match words {
-        [verb, flag] if flag == "--help" || flag == "-h" => {
+        [verb, others @ .., flag]
+            if (flag == "--help" || flag == "-h") && are_options(verb, others) =>
+        {
             help = ["help".into(), verb.clone()];
             &help[..]
         }

@@ -18,6 +18,7 @@ fn arguments_reach_the_store_as_they_were_given() {
             assert!(dev.ask(caller, &["delete", "--", word]).ends_with(" found\n"));
         }
         assert!(dev.ask(caller, &["add", "--help"]).contains("Usage: diskeyval add"));
+        assert!(dev.ask(caller, &["--timeout", "30s", "cas", "--help"]).contains("TTL"));
         assert_eq!(dev.ask(caller, &["count", ""]), "count 0\n");
     }
     for command in [
