@@ -228,6 +228,11 @@ fn explain(error: &clap::Error, verbs: &Command, words: &[OsString]) -> String {
         ErrorKind::MissingRequiredArgument if name == "unlock" && argument.contains("--force") => {
             "a lock is released when its program ends, and only --force takes it away".into()
         }
+        ErrorKind::MissingRequiredArgument if name == "set" => {
+            format!(
+                "`set` lacks {argument}: `setfile KEY FILE` reads a value from a file, or with - from stdin"
+            )
+        }
         ErrorKind::MissingRequiredArgument => format!("`{name}` lacks {argument}"),
         ErrorKind::ArgumentConflict if named(ContextKind::PriorArg) == argument => {
             format!("{argument} is given twice")
