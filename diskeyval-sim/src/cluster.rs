@@ -148,6 +148,7 @@ impl<G: Guests> State<G> {
         if variants.is_new() {
             conduct.upgrades.begins_new();
         }
+        let retransmits = variants.retransmits();
         State {
             conduct,
             setting: Unhashed(plan.setting.clone()),
@@ -157,7 +158,7 @@ impl<G: Guests> State<G> {
             noise: Unhashed(plan.setting.choices()),
             now: Time(0),
             queue: Queue::new(),
-            network: Network::new(Links { delay, torn, buffer }),
+            network: Network::new(Links { delay, torn, buffer, retransmits }),
             nodes: Vec::new(),
             names: Unhashed::default(),
             fleet: Fleet::default(),

@@ -496,6 +496,8 @@ impl Writer<'_, '_, '_> {
                 self.list(|writer| writer.fields([Self::node, Self::number]))
             }
             34 => self.number().and_then(|()| self.option(Self::number)),
+            35 => self.fields([Self::number, Self::number]),
+            36 => self.list(Self::node),
             // The others have no fields.
             _ => Ok(()),
         }

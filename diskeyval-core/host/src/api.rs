@@ -4,6 +4,7 @@
 pub(crate) mod handle;
 pub(crate) mod lock_queue;
 pub(crate) mod notice;
+pub(crate) mod part_keys;
 pub(crate) mod results;
 pub(crate) mod signals;
 pub(crate) mod store_config;

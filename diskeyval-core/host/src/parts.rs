@@ -14,6 +14,7 @@ mod semaphore;
 mod turns;
 mod waiting;
 
+use crate::api::part_keys::ID_DIGITS;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -22,14 +23,10 @@ use diskeyval_proto::{Error, Refusal, TTLS};
 pub use consumer::{Consumer, Entries};
 pub use every::{Every, Tick};
 pub use limiter::{Allowance, Limiter};
-pub(crate) use queue::QueueKey;
 pub use queue::{Job, Queue};
 pub use semaphore::{Permit, Semaphore};
 
 type Store = crate::store::Store<()>;
-
-/// The number of digits with which the key of an append ends.
-const ID_DIGITS: usize = 20;
 
 /// Returns the key that consists of these pieces.
 fn key_of<const N: usize>(pieces: [&[u8]; N]) -> Bytes {

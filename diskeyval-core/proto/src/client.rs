@@ -142,11 +142,12 @@ impl ClientEngine {
         self.uplink.prng.fix(per_mille);
     }
 
-    /// Makes the client speak the protocol of the release before, and know nothing of the tags of
-    /// clusters.
+    /// Makes the client speak the protocol of the release before, know nothing of the tags of
+    /// clusters, and never dial beside its node.
     #[cfg(feature = "inspect")]
     pub fn act_as_previous_release(&mut self) {
         self.is_previous = true;
+        self.uplink.never_doubts = true;
     }
 
     /// Returns the counters.
@@ -164,7 +165,8 @@ impl ClientEngine {
         match self.requests.has_writes() || self.questions.has_reads() {
             true => Expectation::Answers { bytes: self.requests.oldest_write_bytes() },
             false if self.questions.is_empty() => Expectation::Nothing,
-            false => Expectation::SignOfLife,
+            // A move would leave the outcome of a command unknown.
+            false => Expectation::SignOfLife { may_move: !self.questions.has_sent_command() },
         }
     }
 

@@ -38,7 +38,9 @@ use disk::Disk;
 use own::{Admission, EngineSettings, Own, Phase};
 use parts::parts;
 use peers::announced::Announced;
-use peers::{distances, far_updates, peer_facts, rosters, slow_leaders, surveys};
+use peers::{
+    broken_links, distances, far_updates, peer_facts, rosters, silent_links, slow_leaders, surveys,
+};
 use state::State;
 use state::applying::Applying;
 use state::reported::Reported;
@@ -145,6 +147,10 @@ pub struct Engine {
     surveys: surveys::Surveys,
     /// Measures round trips, to replace a slow leader.
     slow_leaders: slow_leaders::SlowLeaders,
+    silent_links: silent_links::SilentLinks,
+    broken_links: broken_links::BrokenLinks,
+    /// When [`Engine::check_routes`] is due.
+    check_routes_at: Instant,
     /// How far away the other members are.
     distances: distances::Distances,
     /// The keys for which far members keep losing the race.
@@ -265,6 +271,7 @@ impl Engine {
             .or(tick, Timer::Expiry)
             .or(self.applying.deadline(self.now), Timer::Commit)
             .or(self.slow_leaders.deadline(), Timer::Link)
+            .or(self.broken_links.deadline(), Timer::Link)
             .or(self.feeds.allowance.deadline(self.now), Timer::Snapshot)
             .or(self.state.memory.deadline(), Timer::Snapshot)
             .or_other(self.transport.deadline())
@@ -555,6 +562,9 @@ impl Engine {
         // Timers.
         if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
             self.slow_leaders.measure_round_trips(parts!(self));
+        }
+        if self.check_routes_at <= self.now {
+            self.check_routes();
         }
         self.state.check_positions(self.now, &mut self.requests);
         self.raft.tick();

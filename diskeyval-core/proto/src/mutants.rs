@@ -469,7 +469,6 @@ mutants! {
     SoleVoterStepsDown, "sole-voter-steps-down", "V6", "The only voter steps down for a stalled disk.";
     PatienceKeepsClients, "patience-keeps-clients", "C7", "A node that is cut off keeps its waiting clients until its patience is over.";
     CutOffLeaderKeepsClients, "cut-off-leader-keeps-clients", "C7", "A leader that is cut off keeps its waiting clients until it steps down.";
-    PatienceKeepsObservers, "patience-keeps-observers", "C7", "A member that is cut off keeps its waiting observers until its patience is over.";
     CrowdStays, "crowd-stays", "C7", "A node that is cut off keeps its waiting clients if they are many.";
     StallSendsClientsAway, "stall-sends-clients-away", "C7", "A node takes its own pause for the silence of its cluster, and disconnects its clients.";
     EndingNodeRefusesClients, "ending-node-refuses-clients", "C7", "A node that hands over serves no remote clients.";
@@ -486,6 +485,16 @@ mutants! {
     SlowDiskEndsStream, "slow-disk-ends-stream", "C7", "A follower with a slow disk gets no new entries until it has stored the old ones.";
     UnstoredTermKeepsClients, "unstored-term-keeps-clients", "C7", "A former leader whose disk hangs keeps its clients, since it hears its successor.";
     StarvedFollowerKeepsClients, "starved-follower-keeps-clients", "C7", "A follower that gets no more entries keeps its clients, since it hears the leader.";
+    ClientNeverDoubts, "client-never-doubts", "C7", "A client stays at a silent node until it closes the connection.";
+    DoubtCloses, "doubt-closes", "C7", "A client that doubts its node closes the connection before it has another.";
+    StalledLeaderOnlyStepsDown, "stalled-leader-only-steps-down", "C8", "A leader whose disk hangs leaves the others to their election timeout.";
+    HoldsIsNotSent, "holds-is-not-sent", "C8", "A follower whose disk hangs gets no entries from a new leader.";
+    HoldsRaisesMatched, "holds-raises-matched", "S10", "A leader counts entries that a follower has only in memory.";
+    HoldsHasNoBound, "holds-has-no-bound", "V7", "A follower whose disk hangs takes entries without end.";
+    SilentLinkWins, "silent-link-wins", "C8", "A dial beside a silent link loses against that link.";
+    OneDialBeside, "one-dial-beside", "C8", "A dial beside a silent link waits until TCP tries again.";
+    UnreachableNeedsNoEcho, "unreachable-needs-no-echo", "V17", "A member that cannot receive moves the leader.";
+    UnreachableIsPreferred, "unreachable-is-preferred", "V17", "Its priority brings back a leader that a member cannot reach.";
     SilentVoterIsNoSuccessor, "silent-voter-is-no-successor", "A6", "The last temporary voters give up on a successor that was promoted just before it paused.";
     SilentSuccessorHoldsTheMajority, "silent-successor-holds-the-majority", "A6", "Temporary voters that a majority needs wait for a silent successor, although the grace may be cut short.";
     FirstSuccessorIsTheRest, "first-successor-is-the-rest", "A5", "The last temporary voters give up on paused successors once the first has a vote.";

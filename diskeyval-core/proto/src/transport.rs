@@ -432,7 +432,7 @@ impl Transport {
         // The node that has dialled speaks first.
         if dialled {
             wire::write_hello(&mut link.out, self.hello.clone());
-            link.seated_then = self.hello.seated;
+            (link.seated_then, link.renewals_then) = (self.hello.seated, self.hello.renewals);
         }
         self.links.insert(conn, link);
     }
@@ -471,6 +471,10 @@ impl Transport {
         self.idle = None;
         self.metrics.dials_failed += 1;
         peer.dials.failed();
+        if why == DialError::Silent && peer.dials_beside_within(&self.links).is_some() {
+            peer.dial = Dial::At(self.now);
+            return;
+        }
         peer.dial = Dial::At(self.now + peer.next_pause(&mut self.prng));
         if is(Mutant::NeverBacksOff) {
             peer.back_off = MIN_BACK_OFF;

@@ -11,6 +11,10 @@ pub(crate) const IN_MESSAGES: &[(&str, &str)] = &[
     ("Describe", "only shown in the status, beside the id from the certificate"),
     ("Coded.text", "for people"),
     ("DateRequest.wrong", "the voters whose dates are wrong: only shown by `health`"),
+    (
+        "Unreachable.voters",
+        "the voters that the sender cannot reach: they only lose the leadership",
+    ),
     ("PreviousGoodbye", "why the sender closes the connection"),
     ("Hello.address", "where the sender is: a hint for dialling"),
     ("Hello.cluster_name", "which cluster is meant"),

@@ -50,8 +50,12 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: &[ENGINE],
-        // The active mutant is stored for the whole process, and only with the feature.
-        but: &["diskeyval-core/proto/src/mutants.rs"],
+        but: &[
+            // The active mutant is stored for the whole process, and only with the feature.
+            "diskeyval-core/proto/src/mutants.rs",
+            // A node of one engine's tree keeps a count, and views read it on other threads.
+            "diskeyval-core/proto/src/kv/map/counts.rs",
+        ],
         words: &["AtomicBool", "AtomicU64", "AtomicUsize"],
         why: "two engines in one process share nothing",
     },

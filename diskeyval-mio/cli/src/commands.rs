@@ -167,7 +167,8 @@ pub(crate) fn run(target: &mut dyn Target, action: &Action, source: Source) -> R
             output::conclude(target.init_from(&mut backup, file, *lock_wait)?, true)
         }
         Action::Run(_) => refuse(
-            "a lock lasts for as long as a program runs, so a line cannot take one: run `diskeyval lock NAME [WAIT] PROGRAM...`",
+            "a lock lasts for as long as a program runs, so a line cannot take one: run \
+             `diskeyval lock NAME [WAIT] PROGRAM...`",
         ),
         // A program expects one line for each of its own.
         Action::Help(text) => {

@@ -105,7 +105,8 @@ impl Connection {
                     Err(error) => {
                         self.state = State::Lost;
                         let why = format!(
-                            "the node has closed the connection, and cannot be reached again: {error}"
+                            "the node has closed the connection, and cannot be reached again: \
+                             {error}"
                         );
                         return Ok(format!("{}\n", Failed::refused(why)).into());
                     }

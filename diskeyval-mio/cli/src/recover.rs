@@ -32,7 +32,8 @@ fn ask_node(args: &RecoverArgs) -> Result<(), Failure> {
     if !args.accept_data_loss {
         return Err(Failure::failed(
             "a node has this directory in use, and nothing was changed: to force a new cluster \
-             from it, add `--accept-data-loss`. Writes that only the other nodes have are lost then",
+             from it, add `--accept-data-loss`. Writes that only the other nodes have are lost \
+             then",
         ));
     }
     terminal::set_style(Style::Data);

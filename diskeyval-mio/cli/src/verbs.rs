@@ -325,7 +325,8 @@ The exit code is that of PROGRAM (128 + N after a signal N), or:
         file: String,
         /// Set only the keys whose last write lies after REVISION, up to UNTIL. No key is created
         /// or deleted, and stderr counts those that stay as they are
-        #[arg(long, num_args = 2, value_names = ["REVISION", "UNTIL"], action = clap::ArgAction::Set)]
+        #[arg(long, num_args = 2, value_names = ["REVISION", "UNTIL"])]
+        #[arg(action = clap::ArgAction::Set)]
         between: Option<Vec<u64>>,
         /// Only list the keys that --between would set, each after the revision of its last write
         #[arg(long, requires = "between")]

@@ -46,7 +46,8 @@ def statuses(app: str) -> list[Status]:
     def status(pod: Status) -> Status:
         name = pod["metadata"]["name"]
         # The pods of the release before need the long form.
-        line = task("Show the status").replace("diskeyval status", "diskeyval ctl --data /data status")
+        long_form = "diskeyval ctl --data /data status"
+        line = task("Show the status").replace("diskeyval status", long_form)
         answer = json.loads(sh(line.replace("diskeyval-0", name)))
         return answer | {"pod": name, "machine": pod["spec"]["nodeName"]}
 

@@ -118,7 +118,7 @@ fn open(
     let about = NodeInfo::client(settings.name().clone());
     let seed = if setting.exact { number << 32 | u64::from(ended) } else { noise.below(u64::MAX) };
     let mut engine = ClientEngine::open(settings, Seed::from_u64(seed));
-    if number == CLIENTS_OF_BOTH_RELEASES[1] {
+    if number == CLIENTS_OF_BOTH_RELEASES[1] || super::crowd::is_of_release_before(number) {
         engine.act_as_previous_release();
     }
     if setting.exact {
@@ -523,14 +523,17 @@ impl World<'_> {
     }
 
     /// Returns the node that serves a client now. A node that has restarted no longer does,
-    /// although the client may not know that.
+    /// although the client may not know that. A silent one does, for a client that can leave it.
     pub(super) fn node_serving(&self, number: u64) -> Option<usize> {
         let client = self
             .clients
             .iter()
             .find(|client| client.number == number && client.engine().is_connected())?;
         let (node, life) = client.node?;
-        (self.nodes[node].life == life && !self.nodes[node].is_mute()).then_some(node)
+        match self.nodes[node].is_mute() {
+            true => (!super::crowd::is_of_release_before(number)).then_some(node),
+            false => (self.nodes[node].life == life).then_some(node),
+        }
     }
 
     /// Returns how many nodes have served a client, one after the other.

@@ -19,6 +19,11 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// The time from the beginning of a call to the next one of its client.
 const PAUSE: Duration = Duration::from_millis(700);
 
+/// Returns `true` for every other client of a crowd: it acts as one of the release before.
+pub(super) fn is_of_release_before(number: u64) -> bool {
+    number >= FIRST && number.is_multiple_of(2)
+}
+
 #[derive(Clone, Default)]
 pub(super) struct Crowd {
     /// The last call of each client.
@@ -38,8 +43,8 @@ struct Call {
     /// `None` once the answer is checked.
     ticket: Option<Ticket>,
     began: Time,
-    /// The node to which the client was connected then, unless that node has since fallen silent,
-    /// or had a slow link to the leader.
+    /// The node to which the client was connected then, unless that node has since had a slow link
+    /// to the leader, or has fallen silent under a client of the release before.
     node: Option<usize>,
 }
 
@@ -86,8 +91,9 @@ impl World<'_> {
             if let Some(call) = &mut self.fleet.crowd.calls[place] {
                 let has_slow_link =
                     |node| leader.is_some_and(|(leader, _)| self.network.is_slowed(node, leader));
-                call.node =
-                    call.node.filter(|node| !self.nodes[*node].is_mute() && !has_slow_link(*node));
+                let is_stuck =
+                    |node: usize| self.nodes[node].is_mute() && is_of_release_before(number);
+                call.node = call.node.filter(|node| !is_stuck(*node) && !has_slow_link(*node));
             }
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {

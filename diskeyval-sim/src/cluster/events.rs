@@ -24,6 +24,14 @@ pub(super) enum Due {
         dial: DialId,
         to: Option<usize>,
     },
+    /// TCP repeats the first packet of a dial, which has so much time `left`.
+    DialRepeated {
+        node: usize,
+        life: u32,
+        dial: DialId,
+        to: usize,
+        left: Duration,
+    },
     Disk {
         node: usize,
         life: u32,
@@ -105,6 +113,9 @@ impl World<'_> {
             Due::Free(node) => self.mark_ready(node),
             Due::Network(due) => self.with_network(|network, now, _| network.happen(now, due)),
             Due::Dialled { node, life, dial, to } => self.dialled(node, life, dial, to),
+            Due::DialRepeated { node, life, dial, to, left } => {
+                self.send_dial(node, life, dial, Some(to), left)
+            }
             Due::Disk { node, life } => self.disk_completes(node, life),
             Due::Resolve { node, life } => self.resolve_name(node, life),
             Due::EndOfFaults => self.end_faults(),

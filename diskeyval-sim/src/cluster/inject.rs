@@ -132,7 +132,14 @@ impl World<'_> {
         self.see_fault();
         let is_harmless = matches!(action, Action::Load { .. } | Action::Restart { .. });
         if self.variants.has_callers() && !is_harmless && !action.victims_mut().is_empty() {
-            self.conditions.hit.insert(struck.one);
+            // The program at the leader does not notice a broken link.
+            let is_from_leader = self.leader().is_some_and(|(leader, _)| leader == struck.one);
+            let is_link = matches!(action, Action::Hold { .. });
+            self.conditions.hit.insert(if is_link && is_from_leader {
+                struck.other
+            } else {
+                struck.one
+            });
         }
         self.begin_fault(action, &struck, lasting);
     }

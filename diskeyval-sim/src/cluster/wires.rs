@@ -16,6 +16,9 @@ use crate::schedule::choice::Choices;
 use crate::trace::notes::What;
 use crate::trace::observe::Time;
 
+/// TCP repeats the first packet of a dial after this time.
+const DIAL_REPEATED_AFTER: Duration = Duration::from_secs(1);
+
 impl World<'_> {
     /// Calls the network, and passes on what that causes.
     pub(super) fn with_network(
@@ -103,14 +106,37 @@ impl World<'_> {
         within: Duration,
     ) {
         *self.fleet.dials += 1;
-        let answered = self.node_at(address).and_then(|to| {
+        let to = self.node_at(address);
+        if let Some(to) = to {
             let checked =
                 self.conduct.pace.dials(node, self.nodes[node].clock.reckon(self.now), to, peer);
             self.judge(checked);
+        }
+        self.send_dial(node, self.nodes[node].life, dial, to, within);
+    }
+
+    /// Sends the first packet of a dial to a machine, if there is one.
+    pub(super) fn send_dial(
+        &mut self,
+        node: usize,
+        life: u32,
+        dial: DialId,
+        to: Option<usize>,
+        within: Duration,
+    ) {
+        if let Some(to) = to
+            && self.variants.retransmits()
+            && !self.network.are_connected(node, to)
+            && let Some(left) = within.checked_sub(DIAL_REPEATED_AFTER)
+        {
+            let repeated = Due::DialRepeated { node, life, dial, to, left };
+            return self.schedule_in(DIAL_REPEATED_AFTER, repeated);
+        }
+        let answered = to.and_then(|to| {
             let takes = self.network.round_trip(node, to, &mut self.noise)?;
             (takes <= within && !self.nodes[to].is_mute()).then_some((takes, to))
         });
-        let (life, (takes, to)) = (self.nodes[node].life, answered.unzip());
+        let (takes, to) = answered.unzip();
         self.schedule_in(takes.unwrap_or(within), Due::Dialled { node, life, dial, to });
     }
 

@@ -116,7 +116,12 @@ pub(crate) struct Links {
     pub(crate) torn: u64,
     /// The bytes that a connection buffers.
     pub(crate) buffer: usize,
+    /// A blocked direction loses its packets, so a connection goes on only when TCP repeats them.
+    pub(crate) retransmits: bool,
 }
+
+/// TCP repeats lost bytes after this time, and then doubles its pauses.
+const FIRST_RETRANSMISSION: Duration = Duration::from_millis(200);
 
 /// The link through which a node sends.
 #[derive(Clone, Copy, Debug, Hash)]
@@ -375,7 +380,7 @@ impl<T: Default> Network<T> {
             let open = this.sides[1 - end.side].open;
             let pipe = &mut this.sides[end.side].pipe;
             if is_blocked(&self.routes, from, to) {
-                pipe.stalled = true;
+                pipe.stalled.get_or_insert(now);
                 return;
             }
             let Some(Piece { bytes, marks, .. }) =
@@ -558,9 +563,20 @@ impl<T: Default> Network<T> {
         self.events.push_back(Event::Unblocked { from, to });
         for end in self.connections(from, |peer| peer == Party::Node(to)) {
             let Some(this) = &mut self.conns[end.conn] else { continue };
-            if core::mem::take(&mut this.sides[end.side].pipe.stalled) {
-                self.events.push_back(Event::Later(Time(now.0 + 1), Due::Arrive(end)));
+            let pipe = &mut this.sides[end.side].pipe;
+            let Some(since) = pipe.stalled.take() else { continue };
+            let mut at = Time(now.0 + 1);
+            if self.links.retransmits {
+                let mut pause = FIRST_RETRANSMISSION;
+                at = since + pause;
+                while at <= now {
+                    pause *= 2;
+                    at = at + pause;
+                }
+                pipe.last = pipe.last.max(at);
+                pipe.pieces.iter_mut().for_each(|piece| piece.at = piece.at.max(at));
             }
+            self.events.push_back(Event::Later(at, Due::Arrive(end)));
         }
     }
 

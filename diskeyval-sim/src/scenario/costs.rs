@@ -24,10 +24,11 @@ const CLUSTERS: [(&str, u64, &str); 2] = [
 ];
 
 /// Each event with its lines. It begins at 30 s, when the callers have settled.
-const EVENTS: [(&str, &str); 10] = [
+const EVENTS: [(&str, &str); 12] = [
     ("crash", "at 30s crash NODE for 15s"),
     ("orderly stop", "at 30s restart NODE for 15s"),
     ("pause of 3 s", "at 30s freeze NODE for 3s"),
+    ("lost machine", "at 30s vanish NODE for 15s"),
     ("one fsync of 3 s", "at 30s stalled-disk NODE for 3s"),
     ("hanging disk", "at 30s stalled-disk NODE for 15s"),
     (
@@ -42,10 +43,15 @@ const EVENTS: [(&str, &str); 10] = [
         "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\nat 30s full-disk NODE for \
          19s\nat 30s load leader for 4200ms rate 100 size 32000 keys 1048576",
     ),
+    ("cut of 1 s", "at 30s isolate NODE for 1s"),
     ("cut", "at 30s isolate NODE for 15s"),
     ("cut, cannot send", "at 30s mute NODE for 15s"),
     ("cut, cannot receive", "at 30s deaf NODE for 15s"),
 ];
+
+/// The lines by which nothing passes between the leader and one follower.
+const BROKEN_LINK: &str =
+    "at 30s hold leader for 15s to follower\nat 30s hold follower for 15s to leader";
 
 /// The lines by which the leader alone has a working disk.
 const BOTH_DISKS_HANG: &str = "at 20s transfer n2 for 1s to n1 any no\nat 30s \
@@ -53,7 +59,8 @@ const BOTH_DISKS_HANG: &str = "at 20s transfer n2 for 1s to n1 any no\nat 30s \
 
 /// After these events, the program at the node does not run. What its last call has met depends on
 /// chance.
-const STOP_THE_PROGRAM: [&str; 4] = ["crash", "orderly stop", "pause of 3 s", "rolling restart"];
+const STOP_THE_PROGRAM: [&str; 5] =
+    ["crash", "orderly stop", "pause of 3 s", "lost machine", "rolling restart"];
 
 /// One event in one cluster.
 pub struct Row {
@@ -79,6 +86,7 @@ pub fn rows() -> Vec<Row> {
                 add(event, node, 55, lines.replace("NODE", node));
             }
         }
+        add("link to the leader broken", "follower", 55, BROKEN_LINK.into());
         // A schedule cannot name the voters among replicas.
         if settings.is_empty() {
             add("both followers' disks hang", "followers", 55, BOTH_DISKS_HANG.into());
@@ -138,11 +146,12 @@ impl fmt::Display for Row {
 pub fn table(rows: &[Row], seeds: Range<u64>) -> Result<String, String> {
     let mut text = String::new();
     for rows in rows.chunk_by(|one, next| one.cluster == next.cluster) {
-        let columns = "At | Program at that node | Other programs | Remote clients | Lost locks | \
-                       Gaps | Snapshots";
-        let _ = writeln!(text, "| {} | {columns} |\n|{}", rows[0].cluster, "---|".repeat(8));
+        let columns = "At | Program at that node | Other programs | Remote clients | Watchers | \
+                       Lost locks | Gaps | Snapshots";
+        let _ = writeln!(text, "| {} | {columns} |\n|{}", rows[0].cluster, "---|".repeat(9));
         for row in rows {
-            let Costs { calls, lost_locks, has_gap, has_snapshot } = row.measure(seeds.clone())?;
+            let Costs { calls, longest_silence, lost_locks, has_gap, has_snapshot } =
+                row.measure(seeds.clone())?;
             let [mut hit, others, clients] = calls.map(describe_calls);
             if STOP_THE_PROGRAM.contains(&row.event) {
                 hit = "–".into();
@@ -151,8 +160,9 @@ pub fn table(rows: &[Row], seeds: Range<u64>) -> Result<String, String> {
             let lost: Vec<&str> =
                 holders.filter(|(_, is_lost)| *is_lost).map(|(name, _)| name).collect();
             let [gaps, snapshots] = [has_gap, has_snapshot].map(|has| if has { "yes" } else { "" });
+            let (watchers, lost) = (describe_silence(longest_silence), lost.join(", "));
             let cells =
-                [row.event, row.node, &hit, &others, &clients, &lost.join(", "), gaps, snapshots];
+                [row.event, row.node, &hit, &others, &clients, watchers, &lost, gaps, snapshots];
             let _ = writeln!(text, "| {} |", cells.join(" | "));
         }
         text.push('\n');
@@ -166,11 +176,22 @@ fn describe_calls(Calls { failed, longest_pause }: Calls) -> String {
     let pause = match () {
         () if is_below(250) && failed == 0 => return String::new(),
         () if is_below(1_500) => "≤ 1.5 s",
+        () if is_below(1_900) => "≤ 1.9 s",
         () if is_below(5_000) => "≤ 5 s",
         () => "> 5 s",
     };
     match failed {
         0 => pause.into(),
         _ => format!("**fail**, {pause}"),
+    }
+}
+
+/// Describes the longest time for which a client that only watches has got no update.
+fn describe_silence(silence: Duration) -> &'static str {
+    match silence.as_millis() {
+        ..500 => "",
+        500..2_500 => "≤ 2.5 s",
+        2_500..5_000 => "≤ 5 s",
+        _ => "> 5 s",
     }
 }

@@ -36,6 +36,8 @@ mod room;
 #[cfg(feature = "simulator")]
 mod sick_machines;
 #[cfg(feature = "simulator")]
+mod single_faults;
+#[cfg(feature = "simulator")]
 mod small_changes;
 #[cfg(feature = "simulator")]
 mod small_volumes;

@@ -106,6 +106,9 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let is_drawn = seed % (1 << 60) >= FIRST_NEW || WITH_PARTS.contains(&seed);
     plan.setting.habits.is_new =
         is_drawn && !(plan.setting.noise / 210).is_multiple_of(3) && !plan.has(Fault::OldProgram);
+    if seed % (1 << 60) >= FIRST_NEW && !(plan.setting.noise / 630).is_multiple_of(4) {
+        plan.steps.push(super::plan::ExtraSetting::Retransmits {}.step());
+    }
     complete(plan)
 }
 

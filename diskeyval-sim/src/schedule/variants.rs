@@ -183,6 +183,11 @@ impl Variants {
         self.extras.contains(&ExtraSetting::Callers {})
     }
 
+    /// Returns `true` if stalled connections go on as those of TCP do.
+    pub(crate) fn retransmits(&self) -> bool {
+        self.extras.contains(&ExtraSetting::Retransmits {}) || self.has_callers()
+    }
+
     /// Returns how long a program may take after the recovery, awake and asleep.
     pub(crate) fn patience(&self) -> (Duration, Duration) {
         let set = self.extras.iter().rev().find_map(|setting| match *setting {

@@ -149,6 +149,7 @@ const NAMED: &[&str] = &[
     "run: a leader has stayed on narrow links",
     "run: a slow leader was replaced",
     "run: all links were equally bad",
+    "run: single faults went unnoticed",
     "run: the log has fitted a small volume",
     "run: small changes of a large value have caused a snapshot",
     "read: lease",

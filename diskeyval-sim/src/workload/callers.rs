@@ -1,8 +1,9 @@
 //! The callers of the table of costs, and what they meet.
 //!
 //! Each node has a program, and a remote client that begins at that node. Each of these processes
-//! writes and reads in turn, holds a lock of its own, and watches. In the end, each node is asked
-//! for the updates since a revision from before the event, as `undo` does.
+//! writes and reads in turn, holds a lock of its own, and watches. A second client of each node
+//! only watches. In the end, each node is asked for the updates since a revision from before the
+//! event, as `undo` does.
 
 use core::time::Duration;
 use std::cell::Cell;
@@ -26,6 +27,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The time to live of each lock.
 const TTL: Duration = Duration::from_secs(10);
 
+/// The number of the first client that only watches.
+const FIRST_WATCHER: u64 = REPLICA_CLIENTS.start + 8;
+
 /// The keys that the callers write.
 const PREFIX: &str = "calls/";
 
@@ -39,6 +43,8 @@ const LOOK: u64 = 3;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Costs {
     pub(crate) calls: [Calls; 3],
+    /// The longest time between two updates at a client that only watches.
+    pub(crate) longest_silence: Duration,
     pub(crate) lost_locks: [bool; 3],
     /// A watch has missed updates, or a node has forgotten those from before the event.
     pub(crate) has_gap: bool,
@@ -68,6 +74,7 @@ impl Costs {
     pub(crate) fn max(self, other: Costs) -> Costs {
         Costs {
             calls: [0, 1, 2].map(|at| self.calls[at].max(other.calls[at])),
+            longest_silence: self.longest_silence.max(other.longest_silence),
             lost_locks: [0, 1, 2].map(|at| self.lost_locks[at] || other.lost_locks[at]),
             has_gap: self.has_gap || other.has_gap,
             has_snapshot: self.has_snapshot || other.has_snapshot,
@@ -96,6 +103,7 @@ pub(crate) struct Callers {
 #[derive(Default)]
 struct Record {
     calls: Cell<Calls>,
+    longest_silence: Cell<Duration>,
     has_lost_lock: Cell<bool>,
     has_gap: Cell<bool>,
     /// The process was asked to stop, or the run is over. What it meets from now on is no cost.
@@ -110,6 +118,9 @@ impl Callers {
             costs.calls[at] = costs.calls[at].max(record.calls.get());
             costs.lost_locks[at] |= record.has_lost_lock.get();
             costs.has_gap |= record.has_gap.get();
+            if is_watcher(*place) {
+                costs.longest_silence = costs.longest_silence.max(record.longest_silence.get());
+            }
         }
         costs
     }
@@ -120,8 +131,10 @@ impl Callers {
         let handle = process.handle.clone();
         // The lock of a former process may still be held.
         let name = format!("{place}-{}", self.records.len());
-        process.spawn(call(handle.clone(), format!("{PREFIX}{place}"), record.clone()));
-        process.spawn(hold_lock(handle.clone(), name, record.clone()));
+        if !is_watcher(place) {
+            process.spawn(call(handle.clone(), format!("{PREFIX}{place}"), record.clone()));
+            process.spawn(hold_lock(handle.clone(), name, record.clone()));
+        }
         process.spawn(watch(handle, self.old_position.clone(), record.clone()));
         self.records.push((place, record));
         self.processes.schedule_woken(hands);
@@ -143,8 +156,13 @@ impl Callers {
     }
 }
 
-fn client_of(node: usize) -> u64 {
-    REPLICA_CLIENTS.start + node as u64
+/// Returns the client that begins at a node and makes calls, and the one that only watches.
+fn clients_of(node: usize) -> [u64; 2] {
+    [REPLICA_CLIENTS.start, FIRST_WATCHER].map(|first| first + node as u64)
+}
+
+fn is_watcher(place: Place) -> bool {
+    matches!(place, Place::Client(number) if number >= FIRST_WATCHER)
 }
 
 /// Writes and reads in turn, with the default timeout. A process that has just started first waits
@@ -193,7 +211,12 @@ async fn watch(handle: Handle, old_position: Rc<Cell<Option<Position>>>, record:
     let Ok(mut watcher) = handle.watch(KeyRange::prefix(PREFIX)).await else {
         return record.has_gap.set(!record.is_ending.get());
     };
+    let mut last = handle.now();
     while let Some(WatchEvent::Update(_)) = watcher.next().await {
+        let silence = handle.now().since(core::mem::replace(&mut last, handle.now()));
+        if !record.is_ending.get() {
+            record.longest_silence.update(|longest| longest.max(silence));
+        }
         old_position.set(old_position.get().or(Some(watcher.position())));
     }
     if !record.is_ending.get() {
@@ -227,12 +250,10 @@ impl Program for Callers {
             ADD_CLIENTS => {
                 let access = ClientAccess::to_write("caller").expect("a good name");
                 for node in 0..hands.nodes() {
-                    hands
-                        .instructions
-                        .push(Instruction::AddClient(client_of(node), vec![access.clone()]));
-                    hands
-                        .instructions
-                        .push(Instruction::MoveClient { client: client_of(node), node });
+                    for client in clients_of(node) {
+                        let add = Instruction::AddClient(client, vec![access.clone()]);
+                        hands.instructions.extend([add, Instruction::MoveClient { client, node }]);
+                    }
                 }
             }
             BEGIN => {
@@ -240,7 +261,9 @@ impl Program for Callers {
                 self.snapshots_before.clear();
                 for node in 0..hands.nodes() {
                     self.begin_process(hands, Place::Node(node));
-                    self.begin_process(hands, Place::Client(client_of(node)));
+                    for client in clients_of(node) {
+                        self.begin_process(hands, Place::Client(client));
+                    }
                 }
                 self.look(hands);
             }

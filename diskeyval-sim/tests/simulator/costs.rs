@@ -2,9 +2,9 @@
 //! again.
 
 use std::path::Path;
-use std::{env, fs};
+use std::{env, fs, thread};
 
-use diskeyval_sim::internal::costs::{SEEDS, rows, table};
+use diskeyval_sim::internal::costs::{Row, SEEDS, rows, table};
 
 const BEGINNING: &str = "<!-- costs -->\n";
 const END: &str = "<!-- end of costs -->";
@@ -22,8 +22,16 @@ fn the_table_of_costs_is_current() {
             "the first row is stale:\n{measured}"
         );
     }
-    let measured =
-        format!("\n{}", table(&rows(), SEEDS).unwrap_or_else(|violation| panic!("{violation}")));
+    // This is the longest test by far, so each cluster gets a thread.
+    let rows = rows();
+    let cluster = |row: &Row| row.to_string().split(',').next().map(String::from);
+    let measured = thread::scope(|threads| {
+        let clusters = rows.chunk_by(|one, next| cluster(one) == cluster(next));
+        let running = Vec::from_iter(clusters.map(|rows| threads.spawn(|| table(rows, SEEDS))));
+        let tables = running.into_iter().map(|thread| thread.join().expect("no panic"));
+        tables.collect::<Result<String, String>>()
+    });
+    let measured = format!("\n{}", measured.unwrap_or_else(|violation| panic!("{violation}")));
     if env::var_os("UPDATE").is_some() {
         return fs::write(&path, [before, BEGINNING, &measured, END, after].concat())
             .expect("the page");

@@ -145,12 +145,26 @@ pub(crate) fn wait_for_start(node: &Operator, is_caller_waiting: Awaited<'_>) ->
 /// `None` if it needs the keys.
 fn start_polls(command: &Command) -> Option<u32> {
     match command {
-        Command::Shutdown | Command::Slow | Command::Largest | Command::Health | Command::Usage { .. }
-        | Command::Clients | Command::Time { .. } | Command::FinishUpgrade | Command::Init { .. }
-        | Command::Saved | Command::Introduce { .. } | Command::LocateCopy { .. } | Command::LocateBeginning { .. }
         // The recording shows why a start takes long.
+        Command::Shutdown
+        | Command::Slow
+        | Command::Largest
+        | Command::Health
+        | Command::Usage { .. }
+        | Command::Clients
+        | Command::Time { .. }
+        | Command::FinishUpgrade
+        | Command::Init { .. }
+        | Command::Saved
+        | Command::Introduce { .. }
+        | Command::LocateCopy { .. }
+        | Command::LocateBeginning { .. }
         | Command::Record => Some(0),
-        Command::Peers | Command::Members | Command::Leader | Command::Status | Command::Metrics => Some(MAX_START_POLLS),
+        Command::Peers
+        | Command::Members
+        | Command::Leader
+        | Command::Status
+        | Command::Metrics => Some(MAX_START_POLLS),
         _ => None,
     }
 }

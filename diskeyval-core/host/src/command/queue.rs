@@ -1,4 +1,4 @@
-//! `queue`: the jobs of a [`Queue`](crate::parts::Queue) that wait, are claimed, or are dead. It
+//! `queue`: the jobs of a queue that wait, are claimed, or are dead. It
 //! reads one state, by the calls of a client.
 
 use std::collections::BTreeSet;
@@ -8,7 +8,7 @@ use diskeyval_proto::{Error, KeyRange, Scan, Timestamp};
 use serde::Serialize;
 
 use super::{Operator, Stream, text};
-use crate::parts::QueueKey;
+use crate::api::part_keys::QueueKey;
 
 #[derive(Default, Serialize)]
 struct Look {

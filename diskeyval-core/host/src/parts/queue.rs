@@ -24,11 +24,9 @@ use super::turns::Turns;
 use super::waiting::wait_out;
 use super::{Store, key_of};
 use crate::api::handle::{Lease, Transaction};
+use crate::api::part_keys::DATE_DIGITS;
 pub use job::Job;
 use search::Search;
-
-/// The digits of a date in a key. With a fixed number, keys sort by their dates.
-const DATE_DIGITS: usize = 20;
 
 /// Jobs that workers of any process take, each by one worker at a time
 /// ([`Store::queue`](crate::store::Store::queue)).
@@ -164,28 +162,5 @@ impl Queue {
                 self.key("jobs/at/", format!("{:0DATE_DIGITS$}/", due.as_millis()).as_bytes())
             }
         }
-    }
-}
-
-/// What a key of a queue is, with the id of its job.
-pub(crate) enum QueueKey<'k> {
-    /// With its date, if it has one.
-    Job(&'k [u8], Option<Timestamp>),
-    Claim(&'k [u8]),
-    Tries(&'k [u8]),
-    Dead(&'k [u8]),
-}
-
-impl QueueKey<'_> {
-    /// Reads a key after the prefix of its queue.
-    pub(crate) fn of(name: &[u8]) -> Option<QueueKey<'_>> {
-        let (kind, id) = name.split_at_checked(name.len().checked_sub(super::ID_DIGITS)?)?;
-        Some(match kind {
-            b"claims/" => QueueKey::Claim(id),
-            b"tries/" => QueueKey::Tries(id),
-            b"dead/" => QueueKey::Dead(id),
-            b"jobs/now/" => QueueKey::Job(id, None),
-            _ => QueueKey::Job(id, Some(search::date_of(name.strip_prefix(b"jobs/at/")?)?)),
-        })
     }
 }

@@ -45,6 +45,8 @@ pub(super) struct Nodes {
     /// How many attempts have failed since a node has said welcome.
     failures: u32,
     max_pause: Duration,
+    /// The cluster has no second member.
+    is_sole: bool,
     /// The addresses of the other members are not learned.
     pub(super) has_only_given: bool,
 }
@@ -69,6 +71,7 @@ struct Known {
 struct Attempt {
     dial: DialId,
     address: Address,
+    began: Instant,
     /// The connection, and until when the node has to say welcome.
     open: Option<(Box<Open>, Instant)>,
 }
@@ -98,6 +101,7 @@ impl Nodes {
             dials: 0,
             failures: 0,
             max_pause: MAX_PAUSE,
+            is_sole: false,
             has_only_given: false,
         }
     }
@@ -129,6 +133,7 @@ impl Nodes {
 
     /// Remembers the members that a node has named, and forgets former ones.
     pub(super) fn learn(&mut self, members: Vec<Member>) {
+        self.is_sole = members.len() == 1;
         let members: Vec<(NodeId, Address)> =
             members.into_iter().filter_map(|member| Some((member.node, member.address?))).collect();
         self.known.retain(|known| {
@@ -154,28 +159,39 @@ impl Nodes {
     }
 
     /// Returns the nodes that are dialled next: those whose last dial is the longest ago, and that
-    /// have room for an attempt.
-    fn next(&self) -> Vec<&Known> {
+    /// have room for an attempt. `beside` a connection, only other nodes are of use.
+    fn next(&self, beside: Option<&Open>) -> Vec<&Known> {
+        let is_other = |known: &&Known| {
+            beside.is_none_or(|open| {
+                let is_its_address = known.address == open.address && known.max_attempts == 1;
+                !self.is_sole && !is_its_address && known.member.as_ref() != Some(&open.node)
+            })
+        };
         let is_free = |known: &&Known| {
             let attempts = self.attempts.iter().filter(|attempt| attempt.address == known.address);
             attempts.count() < known.max_attempts as usize
         };
-        let mut free: Vec<&Known> = self.known.iter().filter(is_free).collect();
+        let mut free: Vec<&Known> = self.known.iter().filter(is_other).filter(is_free).collect();
         let first = free.iter().map(|known| known.dialled).min();
         free.retain(|known| Some(known.dialled) == first);
         free
     }
 
-    /// Returns when there is something to do while no node serves the client.
-    pub(super) fn deadline(&self) -> Option<Instant> {
-        let dial = (!self.next().is_empty()).then_some(self.dial_at);
+    /// Returns when there is something to do while the client looks for a node.
+    pub(super) fn deadline(&self, beside: Option<&Open>) -> Option<Instant> {
+        let dial = (!self.next(beside).is_empty()).then_some(self.dial_at);
         let attempts = self.attempts.iter().filter_map(|attempt| attempt.open.as_ref());
         attempts.map(|(_, until)| *until).chain(dial).min()
     }
 
     /// Dials another node, if it is time.
-    pub(super) fn dial(&mut self, now: Instant, prng: &mut Prng) -> Option<Effect> {
-        let next = self.next();
+    pub(super) fn dial(
+        &mut self,
+        beside: Option<&Open>,
+        now: Instant,
+        prng: &mut Prng,
+    ) -> Option<Effect> {
+        let next = self.next(beside);
         if now < self.dial_at || next.is_empty() {
             return None;
         }
@@ -185,7 +201,7 @@ impl Nodes {
         let number = self.dials;
         self.known_at(&address).for_each(|known| known.dialled = number);
         let dial = DialId(number);
-        self.attempts.push(Attempt { dial, address: address.clone(), open: None });
+        self.attempts.push(Attempt { dial, address: address.clone(), began: now, open: None });
         self.dial_at = now + self.pause().filter(|pause| *pause > MAX_PAUSE).unwrap_or(HEAD_START);
         // Any node will do.
         Some(Effect::Dial { dial, peer: NodeId::nobody(), address, within: DIAL_WITHIN })
@@ -204,7 +220,7 @@ impl Nodes {
         now: Instant,
     ) -> Option<&mut Open> {
         let attempt = self.attempts.iter_mut().find(|attempt| attempt.dial == dial)?;
-        let open = Box::new(Open::new(conn, node, attempt.address.clone(), now));
+        let open = Box::new(Open::new(conn, node, attempt.address.clone(), attempt.began, now));
         Some(&mut *attempt.open.insert((open, now + DIAL_WITHIN)).0)
     }
 
@@ -241,6 +257,19 @@ impl Nodes {
     pub(super) fn end_attempts(&mut self, why: &CloseReason) -> Vec<Effect> {
         let open = mem::take(&mut self.attempts).into_iter().filter_map(|attempt| attempt.open);
         open.flat_map(|(mut open, _)| open.close(why.clone())).collect()
+    }
+
+    /// Ends the attempts that have sent their hello.
+    pub(super) fn end_open_attempts(&mut self) -> Vec<Effect> {
+        let ended = self.attempts.extract_if(.., |attempt| attempt.open.is_some());
+        let open = ended.filter_map(|attempt| attempt.open);
+        open.flat_map(|(mut open, _)| open.close(CloseReason::Replaced)).collect()
+    }
+
+    /// Ends the search for another node, since the present one serves again.
+    pub(super) fn end_search(&mut self) -> Vec<Effect> {
+        self.failures = 0;
+        self.end_attempts(&CloseReason::Replaced)
     }
 
     /// A dial has failed.
@@ -300,9 +329,10 @@ impl Nodes {
         let troubles = self.known.iter().map(|Known { address, trouble, .. }| {
             let recent =
                 trouble.as_ref().filter(|(at, _)| now.since(*at) < RECENT).map(|(_, why)| why);
-            let is_tried = self.attempts.iter().any(|attempt| attempt.address == *address);
+            let attempt = self.attempts.iter().find(|attempt| attempt.address == *address);
+            let held = attempt.and_then(|attempt| attempt.open.as_ref()?.0.trouble.as_ref());
             let present = present.filter(|(present, _)| *present == address).map(|(_, why)| why);
-            (address, present.or(recent).or(is_tried.then_some(&Trouble::NoAnswerYet)))
+            (address, present.or(held).or(recent).or(attempt.map(|_| &Trouble::NoAnswerYet)))
         });
         Obstacles(troubles.collect())
     }
@@ -359,7 +389,7 @@ mod tests {
         let mut nodes = Nodes::new(alloc::vec![address("alias")]);
         nodes.learn(members(["n1", "n2"].map(String::from)));
         nodes.dial_last(&NodeId::new("n1").expect("a good name"), &address("alias"));
-        assert!(nodes.next().iter().map(|known| known.address.host()).eq(["n2"]));
+        assert!(nodes.next(None).iter().map(|known| known.address.host()).eq(["n2"]));
     }
 
     #[test]
@@ -374,7 +404,10 @@ mod tests {
             nodes.obstacles(at(1), Some((&address("b"), &unable))).to_string(),
             "no node has answered in time; a:1: connection refused; b:1: no leader"
         );
-        assert!(nodes.dial(at(60), &mut prng).is_some() && nodes.dial(at(61), &mut prng).is_some());
+        assert!(
+            nodes.dial(None, at(60), &mut prng).is_some()
+                && nodes.dial(None, at(61), &mut prng).is_some()
+        );
         assert_eq!(
             nodes.obstacles(at(61), None).to_string(),
             "no node has answered in time; a:1: no answer yet; b:1: no answer yet"
@@ -386,14 +419,17 @@ mod tests {
         let mut prng = Prng::new(crate::prng::Seed::from_u64(1));
         let mut nodes = Nodes::new(["a", "b"].map(address).into());
         let now = Instant::ZERO;
-        assert!(nodes.dial(now, &mut prng).is_some() && nodes.dial(now, &mut prng).is_none());
-        assert_eq!(nodes.deadline(), Some(now + HEAD_START));
-        assert!(nodes.dial(now + HEAD_START, &mut prng).is_some());
-        assert_eq!(nodes.deadline(), None, "the driver reports the end of both dials");
+        assert!(
+            nodes.dial(None, now, &mut prng).is_some()
+                && nodes.dial(None, now, &mut prng).is_none()
+        );
+        assert_eq!(nodes.deadline(None), Some(now + HEAD_START));
+        assert!(nodes.dial(None, now + HEAD_START, &mut prng).is_some());
+        assert_eq!(nodes.deadline(None), None, "the driver reports the end of both dials");
         nodes.dial_failed(DialId(1), REFUSED, now + HEAD_START, &mut prng);
         assert!(
             nodes
-                .dial(now + HEAD_START, &mut prng)
+                .dial(None, now + HEAD_START, &mut prng)
                 .is_some_and(|effect| { matches!(effect, Effect::Dial { dial: DialId(3), .. }) })
         );
     }
@@ -403,7 +439,7 @@ mod tests {
         let mut prng = Prng::new(crate::prng::Seed::from_u64(1));
         let mut nodes = Nodes::new(["app"; 3].map(address).into());
         let dials =
-            (0..9).filter_map(|nth| nodes.dial(Instant::ZERO + HEAD_START * nth, &mut prng));
+            (0..9).filter_map(|nth| nodes.dial(None, Instant::ZERO + HEAD_START * nth, &mut prng));
         assert_eq!(dials.count(), 3);
         assert_eq!(
             nodes.obstacles(Instant::ZERO, None).to_string(),

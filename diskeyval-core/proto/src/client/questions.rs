@@ -189,7 +189,7 @@ impl What {
                 });
             }
             What::Status => return Some(ClientQuestion::Status),
-            What::Command(request) => return Some(ClientQuestion::Command(request.clone())),
+            What::Command(request) => return Some(ClientQuestion::Line(request.clone())),
             What::Watch(watch) => {
                 let (range, after) = ((&watch.range).into(), watch.after.into());
                 return Some(ClientQuestion::Watch { range, after });
@@ -278,7 +278,7 @@ impl What {
                 }
                 Break(Answer::LookedUp(Ok(found)))
             }
-            (What::Command(_), ClientReply::Command(reply)) => Break(Answer::Command(Ok(reply))),
+            (What::Command(_), ClientReply::Chunk(reply)) => Break(Answer::Command(Ok(reply))),
             (What::Status, reply) => Break(Answer::Status(Box::new(reply.status()?))),
             (What::Page(scan, _), reply) => {
                 Break(Answer::Scanned(Ok(Box::new(page(&scan, reply, connection)?))))
@@ -487,6 +487,10 @@ impl Questions {
         self.pages.remove(number);
         self.reads -= usize::from(question.what.is_read());
         Some(question)
+    }
+
+    pub(super) fn has_sent_command(&self) -> bool {
+        self.deadlines.last().is_some_and(|(at, _)| *at == NO_DEADLINE)
     }
 
     /// Ends the command that was sent, since its connection is lost.

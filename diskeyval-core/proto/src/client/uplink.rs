@@ -5,6 +5,8 @@
 //!    applies each once.
 //! 2. The numbers belong to a session, which is a lease. A write that was sent never moves to
 //!    another session: if its session ends before there is an answer, its outcome is unknown.
+//! 3. Doubt in a node (`connection.rs`) opens a second connection, and only a welcome ends the
+//!    first. So a stall of all nodes costs no client its connection.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -13,19 +15,20 @@ use core::mem;
 use core::time::Duration;
 
 use super::PAUSE;
-use super::connection::{Connection, Expectation, Open};
+use super::connection::{Connection, Expectation, Open, Service};
 use super::nodes::Nodes;
 use super::trouble::{Obstacles, Trouble};
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Input, Origin};
 use crate::kv::Decision;
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::requests::{PendingRequests, Route};
-use crate::transport::{ClientMessage, Failure, Release, WriteRejection};
+use crate::transport::{ClientMessage, ClientReply, Failure, Release, WriteRejection};
 use crate::types::{
     Address, BatchResult, CloseReason, ConnId, Content, Deadline, Entry, FINISH_UPGRADE, Instant,
-    LeaseId, Level, Member, NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, millis,
+    LeaseId, Level, Member, NodeId, Payload, Refusal, Term, Timer, Write, WriteResult, earlier,
+    millis,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -36,6 +39,11 @@ pub(crate) struct Uplink {
     connection: Connection,
     /// How many nodes have said welcome.
     pub(super) connections: u64,
+    /// How often it has left a node in doubt since one has served.
+    moves: u32,
+    /// It acts as a client of the release before.
+    #[cfg(feature = "inspect")]
+    pub(super) never_doubts: bool,
     /// The election timeout of an observer. A client knows none, and has fixed time limits.
     election_timeout: Option<Duration>,
     pub(super) session_ttl: Duration,
@@ -78,6 +86,9 @@ impl Uplink {
             nodes: Nodes::new(addresses).numbered_from(dials),
             connection: Connection::None,
             connections: 0,
+            moves: 0,
+            #[cfg(feature = "inspect")]
+            never_doubts: false,
             election_timeout: None,
             session_ttl,
             session: Session::default(),
@@ -110,11 +121,27 @@ impl Uplink {
         let session =
             self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
         let link = match &self.connection {
-            Connection::Open(open) => Some(open.deadline(expectation, self.election_timeout)),
-            Connection::None => self.nodes.deadline(),
+            Connection::Open(open) => {
+                let search = match self.doubt_at(expectation) {
+                    Some(at) if at <= self.now => self.nodes.deadline(Some(open)),
+                    later => later,
+                };
+                earlier(Some(open.deadline(expectation, self.election_timeout)), search)
+            }
+            Connection::None => self.nodes.deadline(None),
         };
         let deadlines = [(session, Timer::Request), (link, Timer::Link)];
         deadlines.into_iter().filter_map(|(at, why)| Some(Deadline { at: at?, why })).min()
+    }
+
+    /// Returns from when the client looks for another node than its present one.
+    fn doubt_at(&self, expectation: Expectation) -> Option<Instant> {
+        let Connection::Open(open) = &self.connection else { return None };
+        let at = open.doubt_at(expectation);
+        #[cfg(feature = "inspect")]
+        let at = at.filter(|_| !self.never_doubts);
+        mutate!(at, ClientNeverDoubts => None);
+        at
     }
 
     /// Returns the node that has said welcome.
@@ -173,9 +200,19 @@ impl Uplink {
     }
 
     pub(crate) fn record_progress(&mut self) {
+        self.record(Service::Call);
+    }
+
+    fn record(&mut self, service: Service) {
         if let Connection::Open(open) = &mut self.connection {
-            open.has_served(self.now);
+            open.has_served(service, self.now);
+            self.moves = 0;
         }
+    }
+
+    /// Ends the attempts whose hello names a place in the feed that the observer has now passed.
+    pub(crate) fn end_outdated_attempts(&mut self) {
+        self.effects.extend(self.nodes.end_open_attempts());
     }
 
     /// Notes what the node cannot do.
@@ -236,6 +273,10 @@ impl Uplink {
                     .for_each(|open| open.trouble = Some(Trouble::IsObserver));
                 self.nodes.learn(members);
             }
+            ClientMessage::Contact { is_lost } => {
+                let now = self.now;
+                self.open_connection(conn).into_iter().for_each(|it| it.set_contact(is_lost, now));
+            }
             _ if !self.is_up(conn) => return Err(CloseReason::OutOfPlace),
             ClientMessage::Session(result) => self.session_answered(result, requests),
             ClientMessage::Written { seq, attempt, result } => {
@@ -261,8 +302,9 @@ impl Uplink {
     }
 
     /// Notes what the answer to a question says about the node.
-    pub(crate) fn record_answer<T>(&mut self, applied: u64, answer: &Result<T, Failure>) {
+    pub(crate) fn record_answer(&mut self, applied: u64, answer: &Result<ClientReply, Failure>) {
         match answer {
+            Ok(ClientReply::Updates { .. }) => self.record(Service::Watch),
             Ok(_) => self.record_progress(),
             Err(Failure::Unable(why)) => self.note(why.clone()),
             Err(Failure::Unknown | Failure::Refused(_)) => {}
@@ -278,7 +320,12 @@ impl Uplink {
         members: Vec<Member>,
         requests: &mut PendingRequests,
     ) {
+        if let (Some(former), Some(_)) = (self.conn(), self.nodes.open(conn)) {
+            self.disconnect(former, CloseReason::NotServing, requests);
+            self.moves = self.moves.saturating_add(1);
+        }
         let Some(mut open) = self.nodes.succeeded(conn) else { return };
+        open.begin_service(self.moves, self.now, &mut self.prng);
         self.effects.extend(self.nodes.end_attempts(&CloseReason::Replaced));
         self.nodes.learn(members);
         open.release = Release::of_client(version);
@@ -514,12 +561,21 @@ impl Uplink {
             let conn = open.conn;
             self.disconnect(conn, why, requests);
         }
-        if !self.is_connected() {
-            while let Some(conn) = self.nodes.overdue(self.now) {
+        let doubts = self.doubt_at(expectation).is_some_and(|at| at <= self.now);
+        if let Some(conn) = self.conn() {
+            if !doubts {
+                return self.effects.extend(self.nodes.end_search());
+            }
+            if is(Mutant::DoubtCloses) {
                 self.disconnect(conn, CloseReason::Silent, requests);
             }
-            self.effects.extend(self.nodes.dial(self.now, &mut self.prng));
         }
+        while let Some(conn) = self.nodes.overdue(self.now) {
+            self.disconnect(conn, CloseReason::Silent, requests);
+        }
+        let beside =
+            if let Connection::Open(open) = &self.connection { Some(&**open) } else { None };
+        self.effects.extend(self.nodes.dial(beside, self.now, &mut self.prng));
     }
 
     /// Moves the bytes to send into the effects.

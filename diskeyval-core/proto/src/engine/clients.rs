@@ -330,7 +330,7 @@ impl Clients {
                 let deadline = server.now + Duration::from_millis(within).min(MAX_REQUEST_TIMEOUT);
                 server.requests.batch_of_client(asker, operations, deadline);
             }
-            ClientMessage::Ask { question, what: ClientQuestion::Command(request), .. } => {
+            ClientMessage::Ask { question, what: ClientQuestion::Line(request), .. } => {
                 match self.commands.receive(conn, question, request, server) {
                     Ok(effect) => server.transport.push_effect(effect),
                     Err(failure) => server.answer(conn, question, Err(failure)),
@@ -363,6 +363,7 @@ impl Clients {
             | ClientMessage::PreviousRejected(_)
             | ClientMessage::Describe(_)
             | ClientMessage::Survey(_)
+            | ClientMessage::Contact { .. }
             | ClientMessage::Answer { .. } => {
                 server.transport.close_client(conn, CloseReason::OutOfPlace)
             }
@@ -393,7 +394,7 @@ impl Clients {
             ClientQuestion::Get { .. }
             | ClientQuestion::Watch { .. }
             | ClientQuestion::Status
-            | ClientQuestion::Command(_)
+            | ClientQuestion::Line(_)
             | ClientQuestion::Keys { .. }
             | ClientQuestion::Listings { .. }
             | ClientQuestion::Reads { .. } => None,
@@ -439,7 +440,7 @@ impl Clients {
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
             ClientQuestion::Status => Request::Status,
-            ClientQuestion::Command(_) => unreachable!("`receive` passes it to the driver"),
+            ClientQuestion::Line(_) => unreachable!("`receive` passes it to the driver"),
         };
         let key_bytes = match &request {
             Request::LookUp(keys, ranges, _) => {

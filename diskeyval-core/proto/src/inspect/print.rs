@@ -172,6 +172,11 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Survey(message) => write!(f, "survey: {message:?}"),
         Service::DateRequest { .. } => f.write_str("which date?"),
         Service::Date { date, .. } => write!(f, "my date is {date:?}"),
+        Service::Holds { term, index } => write!(f, "I hold {index} of t{term} in memory"),
+        Service::Unreachable { voters } => {
+            f.write_str("I cannot reach")?;
+            voters.iter().try_for_each(|voter| write!(f, " {voter}"))
+        }
         Service::Unused => f.write_str("unused"),
         Service::Limits { quota: Some(quota), .. } => write!(f, "my quota is {quota}"),
         Service::Limits { quota: None, .. } => f.write_str("my quota is as before"),

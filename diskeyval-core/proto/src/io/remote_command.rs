@@ -6,7 +6,6 @@ use core::fmt;
 
 use bytes::Bytes;
 
-use crate::config::ClientAccess;
 use crate::types::KeyRange;
 
 /// What a remote client asks of the driver.
@@ -14,7 +13,9 @@ use crate::types::KeyRange;
 pub struct RemoteCommand {
     /// The name in the certificate of the client.
     pub client: String,
-    pub(crate) access: Vec<ClientAccess>,
+    pub(crate) is_of_admin: bool,
+    /// The keys that each rule of the client lets it read.
+    pub(crate) readable: Vec<KeyRange>,
     /// What the client has sent.
     pub request: Bytes,
 }
@@ -22,12 +23,12 @@ pub struct RemoteCommand {
 impl RemoteCommand {
     /// Returns `true` if the client may administer this node.
     pub fn is_of_admin(&self) -> bool {
-        self.access.iter().any(|access| access.admin)
+        self.is_of_admin
     }
 
     /// Returns `true` if the client may read all keys of a range.
     pub fn may_read(&self, range: &KeyRange) -> bool {
-        self.access.iter().any(|access| access.covers(range))
+        self.readable.iter().any(|readable| range.is_within(readable))
     }
 }
 

@@ -135,6 +135,8 @@ pub(super) struct ElectionState {
     /// Set when the timer expires on a node that has links but may not start an election. Only the
     /// status reads it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
+    /// When this node last voted, which shows that a majority had no leader.
+    pub(super) voted_at: Option<Instant>,
     /// Set while a sole voter looks around (`fleet/lookout.rs`).
     pub(super) is_held: bool,
 }
@@ -205,6 +207,7 @@ impl Common {
                 election_at: Instant::ZERO,
                 steps_aside: false,
                 found_no_leader: false,
+                voted_at: None,
                 is_held: false,
             },
             fresh: None,
@@ -311,6 +314,7 @@ impl Common {
     pub(super) fn cast_vote(&mut self, candidate: &NodeId, incarnation: Incarnation) {
         assert!(self.may_vote_for(candidate, incarnation), "one vote in each term");
         if self.vote.candidate.is_none() {
+            self.election.voted_at = Some(self.now);
             self.vote.candidate = Some(candidate.clone());
             self.vote.incarnation = Some(incarnation);
             self.save_hard_state();

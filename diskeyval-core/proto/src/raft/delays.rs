@@ -35,6 +35,12 @@ impl Common {
         self.patience.is_disk_stalled(self.busy_since(), self.now)
     }
 
+    /// Returns `true` if this follower has entries of its leader, and knows none to be committed.
+    /// That lasts if the leader does not hear it.
+    fn awaits_first_commit(&self) -> bool {
+        self.log.last().term == self.term() && self.log.term(self.commit()) != Some(self.term())
+    }
+
     /// Records for the status that the leader of the current term is given up.
     pub(super) fn record_lost_term(&mut self) {
         if self.is_bootstrapped() {
@@ -131,8 +137,8 @@ impl Raft {
         let last_contact = match &self.role {
             Role::Leader(leader) => leader.quorum_last_contact(common),
             Role::Follower | Role::Candidate(_) => common.contact.last_useful(
-                common.election.leader_contact,
-                common.is_hard_state_durable(),
+                common.election.leader_contact.filter(|_| !common.awaits_first_commit()),
+                common.is_hard_state_durable() || common.serves_from_memory(),
                 common.log.last().index,
             ),
         };
@@ -141,6 +147,21 @@ impl Raft {
             if self.is_leader() { Some(common.now) } else { last_contact }
         });
         self.common.contact.time_since(last_contact, self.common.now)
+    }
+
+    /// Returns `true` if a majority has begun an election that may still be going on.
+    pub(crate) fn is_majority_electing(&self) -> bool {
+        let Common { election, now, settings, .. } = &self.common;
+        election.voted_at.is_some_and(|at| now.since(at) < settings.election_timeout * 2)
+    }
+
+    /// Returns `true` if this node does not lead, and has heard no leader for its patience.
+    pub(crate) fn is_leader_silent(&self) -> bool {
+        !self.is_leader() && self.common.has_timed_out(self.common.election.leader_contact)
+    }
+
+    pub(crate) fn is_disk_stalled(&self) -> bool {
+        self.common.is_disk_stalled()
     }
 
     /// Describes the shortage of processor time, while turns keep coming late.

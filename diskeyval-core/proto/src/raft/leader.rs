@@ -80,6 +80,8 @@ pub(super) struct Leader {
     change: Option<PendingChange>,
     /// The leadership transfer in progress.
     transfer: Option<Transfer>,
+    /// Since when the disk was busy when this leader last tried a transfer because of it.
+    stall_of_transfer: Option<Instant>,
     /// The start of the wait before a transfer to a preferred leader. A failed transfer, or a new
     /// link to a preferred member, restarts it.
     stable_since: Instant,
@@ -121,6 +123,7 @@ impl Leader {
             lease: ReadLease::new(common.settings.lease),
             change: None,
             transfer: None,
+            stall_of_transfer: None,
             stable_since: common.now,
             shared_commit: SharedCommit::default(),
             waiting: WaitingFollowers::default(),

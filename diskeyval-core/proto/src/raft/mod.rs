@@ -21,6 +21,7 @@ mod election_timer;
 mod eligibility;
 mod feed;
 mod follower;
+mod hanging_disk;
 mod latency;
 mod leader;
 mod lease;
@@ -182,7 +183,12 @@ impl Raft {
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
-        let stalls = if self.is_leader() { self.common.leader_gives_up_on_disk_at() } else { None };
+        let stalls = match &self.role {
+            Role::Leader(leader) if !leader.is_transferring_leadership() => {
+                self.common.leader_gives_up_on_disk_at()
+            }
+            _ => None,
+        };
         role_deadline.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 

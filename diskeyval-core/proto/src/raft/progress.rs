@@ -13,6 +13,8 @@ pub(crate) struct Progress {
     pub(crate) incarnation: Incarnation,
     /// The follower's log equals ours up to this index. It never decreases within a term.
     pub(crate) matched: Index,
+    /// The last entry that the follower has reported on this link without having stored it.
+    held: Index,
     pub(crate) replication: Replication,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
@@ -67,6 +69,7 @@ impl Progress {
         Progress {
             incarnation,
             matched,
+            held: Index(0),
             replication: Replication::Probe { next, asked: None },
             last_contact: None,
             sent_round: 0,
@@ -205,6 +208,29 @@ impl Progress {
         has_advanced
     }
 
+    /// Handles the report that the follower has the entries up to `held` in its memory
+    /// (`hanging_disk.rs`).
+    pub(super) fn on_held(&mut self, held: Index) {
+        self.held = self.held.max(held);
+        if held > self.matched && is(Mutant::HoldsRaisesMatched) {
+            self.matched = held;
+        }
+        let after = self.held.max(self.matched).next();
+        match &mut self.replication {
+            Replication::Probe { .. } => {
+                self.replication =
+                    Replication::Stream { next: after, in_flight: VecDeque::new(), bytes: 0 };
+            }
+            Replication::Stream { next, in_flight, bytes } => {
+                *next = after.max(*next);
+                while let Some(first) = in_flight.pop_front_if(|first| first.last <= held) {
+                    *bytes -= first.bytes;
+                }
+            }
+            Replication::Snapshot { .. } => {}
+        }
+    }
+
     /// Returns the round that preceded the oldest unanswered append, if that append was sent by
     /// `overdue_cutoff`. On a slow link the append may still be in transit; the confirmation of a
     /// later round shows that it has arrived.
@@ -272,7 +298,8 @@ impl Progress {
     pub(crate) fn on_conflict(&mut self, probed: Index, next_probe: Index) -> bool {
         let is_current = match &self.replication {
             Replication::Probe { next, asked } => asked.is_some() && probed.next() == *next,
-            Replication::Stream { .. } => probed > self.matched,
+            // The rejection may have waited for the follower's disk.
+            Replication::Stream { .. } => probed > self.matched.max(self.held),
             Replication::Snapshot { .. } => false,
         };
         mutate!(is_current, ConflictIsIgnored => false);

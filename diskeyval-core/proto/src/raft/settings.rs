@@ -13,6 +13,8 @@ pub(super) struct RaftSettings {
     pub(super) two_heartbeats: Duration,
     /// The limit of unacknowledged bytes for each follower.
     pub(super) append_window: usize,
+    /// The most bytes that a follower lets wait for a disk that hangs.
+    pub(super) max_queued: usize,
     /// The size limit of the log in memory. A follower accepts up to twice as much.
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without read leases.
@@ -30,6 +32,7 @@ impl RaftSettings {
             heartbeat: settings.heartbeat,
             two_heartbeats: settings.heartbeat * 2,
             append_window: settings.limits.append_window,
+            max_queued: settings.limits.max_uncommitted,
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,
             // Discovery makes observers of the nodes that it does not need as members.

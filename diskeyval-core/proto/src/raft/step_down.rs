@@ -18,7 +18,7 @@ impl Common {
 }
 
 impl Raft {
-    /// Steps down if this node leads and must not go on. Returns the reason.
+    /// Steps down or hands over if this node leads and must not go on. Returns the reason.
     #[inline]
     pub(super) fn step_down_if_needed(&mut self) -> Option<StepDown> {
         let Role::Leader(leader) = &mut self.role else { return None };
@@ -31,7 +31,16 @@ impl Raft {
             common.election.steps_aside = true;
             StepDown::Stuck
         } else if common.is_disk_stalled() && common.leader_gives_up_on_disk_at().is_some() {
-            StepDown::DiskStalled(common.patience.timeout())
+            // A transfer needs a leader, and spares the others their election timeout.
+            leader.tick_transfer(common);
+            if leader.is_transferring_leadership() {
+                return None;
+            }
+            let why = StepDown::DiskStalled(common.patience.timeout());
+            if leader.hand_over_for_disk(common) {
+                return Some(why);
+            }
+            why
         } else {
             return None;
         };

@@ -28,6 +28,7 @@ pub(crate) enum ClientTag {
     PreviousRejected,
     Describe,
     Survey,
+    Contact,
 }
 
 impl ClientTag {

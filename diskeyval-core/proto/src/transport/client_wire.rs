@@ -87,6 +87,9 @@ pub(crate) enum ClientMessage {
     Describe(Box<Description>),
     /// Between an observer and its member, in both directions. Version 9.
     Survey(SurveyMessage),
+    /// The node has lost contact with its cluster, or has it again. As the answer to a hello, the
+    /// welcome follows with the contact. Version 9.
+    Contact { is_lost: bool },
 }
 
 impl ClientMessage {
@@ -97,7 +100,7 @@ impl ClientMessage {
                 ClientReply::Value(found) => found.as_ref().map_or(0, |found| found.value.len()),
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
-                ClientReply::Status(bytes) | ClientReply::Command(bytes) => bytes.len(),
+                ClientReply::Status(bytes) | ClientReply::Chunk(bytes) => bytes.len(),
                 ClientReply::PreviousStatus(status) => status.bytes(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
                 ClientReply::Reads { keys, ranges, .. } => keys.bytes.len() + ranges.bytes.len(),
@@ -161,7 +164,7 @@ pub(crate) enum ClientQuestion {
         read: Consistency,
     },
     /// A line of the control socket, or nothing for the next part of its answer. Version 9.
-    Command(Bytes),
+    Line(Bytes),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -228,7 +231,7 @@ pub(crate) enum ClientReply {
     /// Still encoded, as a [`Packed`] list is (`sent_status.rs`).
     Status(Bytes),
     /// A part of the answer to a command. Version 9.
-    Command(Bytes),
+    Chunk(Bytes),
 }
 
 impl ClientReply {

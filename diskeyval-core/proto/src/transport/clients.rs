@@ -3,6 +3,7 @@
 //! A client speaks only for itself: none of its messages reaches consensus. It says hello first,
 //! and asks then; each request gets one answer.
 
+mod contact;
 mod observers;
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -50,6 +51,10 @@ pub(crate) struct ClientLinks {
     access: Vec<ClientAccess>,
     /// Why this node serves no clients now.
     refusal: Option<CloseReason>,
+    /// This node has no contact with its cluster, so hellos wait (`clients/contact.rs`).
+    holds_hellos: bool,
+    /// There is a refusal, or has been no contact. Each turn reads this.
+    is_restricted: bool,
     /// The members that this node names to clients, while it is an observer.
     redirect: Option<Vec<Member>>,
     observers: Observers,
@@ -62,6 +67,10 @@ struct ClientLink {
     name: String,
     /// `None` before its hello.
     key: Option<ClientKey>,
+    /// The version and key of a hello that waits for its welcome.
+    held_hello: Option<(u16, ClientKey)>,
+    /// It was told that this node has lost contact with its cluster.
+    knows_of_lost_contact: bool,
     /// What it understands, as far as its hello has shown.
     release: Release,
     /// It would take this cluster for a successor of any other (`previous.rs`).
@@ -93,6 +102,8 @@ impl ClientLink {
         ClientLink {
             name: name.to_string(),
             key: None,
+            held_hello: None,
+            knows_of_lost_contact: false,
             release: Release::Previous,
             may_be_misled: false,
             process: None,
@@ -155,6 +166,8 @@ impl ClientLinks {
             links: BTreeMap::new(),
             access,
             refusal,
+            holds_hellos: false,
+            is_restricted: true,
             redirect: None,
             observers: Observers::default(),
             until: None,
@@ -363,7 +376,7 @@ impl Transport {
             Frame::Ping => wire::write_ping(&mut link.out),
             Frame::Goodbye { .. } => self.client_closed(conn),
             Frame::Client(ClientMessage::Hello { versions, key })
-                if link.key.is_none() && !key.is_reserved() =>
+                if link.key.is_none() && link.held_hello.is_none() && !key.is_reserved() =>
             {
                 let who = Identity::Client(link.name.clone());
                 let version = self.common_version(who, versions, CLIENT_VERSIONS.0)?;
@@ -378,7 +391,10 @@ impl Transport {
                     }
                     return Err(why);
                 }
-                self.welcome(conn, version, key)?;
+                match self.clients.holds_hellos {
+                    true => self.hold_hello(conn, version, key)?,
+                    false => self.welcome(conn, version, key)?,
+                }
             }
             Frame::Client(ClientMessage::Describe(description))
                 if let Some(feed) = &mut link.feed =>
@@ -459,15 +475,9 @@ impl Transport {
     /// Disconnects all clients, and serves none until this is called without a reason.
     #[inline(always)]
     pub(crate) fn serve_clients(&mut self, refusal: Option<CloseReason>) {
-        if refusal.is_some() || self.clients.refusal.is_some() {
+        if refusal.is_some() || self.clients.is_restricted {
             self.set_refusal(refusal);
         }
-    }
-
-    /// Disconnects these clients, and serves only the others that are connected already.
-    pub(crate) fn serve_fewer_clients(&mut self, leaving: &[ConnId], why: CloseReason) {
-        leaving.iter().for_each(|conn| self.close_client(*conn, why.clone()));
-        self.clients.refusal = Some(why);
     }
 
     #[cold]
@@ -485,7 +495,10 @@ impl Transport {
                 .map(|(conn, _)| *conn)
                 .collect();
             conns.into_iter().for_each(|conn| self.close_client(conn, why.clone()));
+        } else {
+            self.regain_contact();
         }
+        self.clients.is_restricted = refusal.is_some();
         self.clients.refusal = refusal;
     }
 

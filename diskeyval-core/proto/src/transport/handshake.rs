@@ -131,7 +131,7 @@ impl Transport {
                 // and report the reason.
                 let version = self.hello.versions.1.min(hello.versions.1);
                 wire::write_welcome(&mut link.out, version, self.hello.clone());
-                link.seated_then = self.hello.seated;
+                (link.seated_then, link.renewals_then) = (self.hello.seated, self.hello.renewals);
                 let partner = self.check_peer_hello(conn, &hello)?;
                 if let Some(link) = self.links.get_mut(&conn) {
                     link.phase = Phase::AwaitConfirm(partner);
@@ -242,15 +242,15 @@ impl Transport {
             named: hello.seated.max(hello.named),
             address: hello.address.clone(),
             damaged: hello.damaged,
-            renewals: u64::from(self.hello.renewals) + u64::from(hello.renewals),
+            renewals: u64::from(link.renewals_then) + u64::from(hello.renewals),
         })
     }
 
     /// Completes the handshake. There is one link for each pair of nodes. If there are two, the one
-    /// with more certificate renewals is kept, as both ends count them alike. Otherwise it is the
-    /// newer one if the same node has dialled both, and else the one that the node with the smaller
-    /// id has dialled. A living link yields to another process with the same directory only if it
-    /// leads to a copy.
+    /// with more renewals (`renewal.rs`) is kept, as both ends count them alike. Otherwise it is
+    /// the newer one if the same node has dialled both, and else the one that the node with the
+    /// smaller id has dialled. A living link yields to another process with the same directory only
+    /// if it leads to a copy.
     fn establish(&mut self, conn: ConnId, partner: Partner) -> Result<(), CloseReason> {
         if partner.version < self.hello.versions.0 {
             // The cluster was upgraded during the handshake.

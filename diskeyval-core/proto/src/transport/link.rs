@@ -53,6 +53,12 @@ pub(super) struct Link {
     /// The certificates were renewed since the handshake. The link is closed at this time unless a
     /// new one replaces it before.
     pub(super) outdated: Option<Instant>,
+    /// The number of renewals that this node has named in its hello.
+    pub(super) renewals_then: u32,
+    /// When any byte last arrived.
+    pub(super) last_byte: Instant,
+    /// Set while the link is silent, and dials beside it get this time (`renewal.rs`).
+    pub(super) dials_beside_within: Option<Duration>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -83,7 +89,7 @@ pub(super) struct Partner {
     pub(super) named: Option<Index>,
     pub(super) address: Option<Address>,
     pub(super) damaged: bool,
-    /// The sum of the certificate renewals of both ends at the handshake.
+    /// The sum of the renewals of both ends at the handshake.
     pub(super) renewals: u64,
 }
 
@@ -105,6 +111,9 @@ impl Link {
             spoke: now,
             established_at: now,
             outdated: None,
+            renewals_then: 0,
+            last_byte: now,
+            dials_beside_within: None,
         }
     }
 
@@ -148,8 +157,9 @@ impl Link {
         if waits { now.since(self.moved) } else { Duration::ZERO }
     }
 
+    /// Returns `true` if this node wants another link in its place.
     pub(super) fn is_outdated(&self) -> bool {
-        self.outdated.is_some()
+        self.outdated.is_some() || self.dials_beside_within.is_some()
     }
 
     /// Returns `true` if the link is from before a certificate renewal, and its time to be replaced
@@ -178,6 +188,7 @@ impl Link {
 
     pub(super) fn push(&mut self, bytes: Bytes, now: Instant) {
         self.begun += bytes.len();
+        (self.last_byte, self.dials_beside_within) = (now, None);
         // During the handshake, only complete frames count as progress.
         let is_met = self.partner().is_some();
         let counts = is_met && self.begun >= LEAST;

@@ -8,6 +8,7 @@
 //! | a refusal | a sentence, or one of two messages of its own | `refusals.rs` |
 //! | a status | three structs with fixed fields | `status.rs` |
 //! | a cluster that `init` has started | taken for a successor, by its revisions | this one |
+//! | a client of a node without contact | moves only when it is disconnected | this one |
 
 mod goodbyes;
 mod refusals;
@@ -15,10 +16,11 @@ mod status;
 
 use bytes::BytesMut;
 
+use super::Transport;
 use super::client_wire::{CLIENT_VERSIONS, ClientMessage, ClientReply};
 use super::wire::{self, VERSIONS};
 use crate::mutants::{Mutant, is};
-use crate::types::ClusterId;
+use crate::types::{CloseReason, ClusterId, ConnId};
 pub(super) use goodbyes::{reason_of, sentence_of};
 pub(super) use refusals::{OutOfMemory, Rejected, refused, unable};
 pub(super) use status::PackedStatus;
@@ -57,6 +59,19 @@ pub(super) fn hide_revision(message: &mut ClientMessage) {
     }
     if let ClientMessage::Answer { question: 0, applied, .. } = message {
         *applied = 0;
+    }
+}
+
+/// Disconnects the clients of 0.2.0 among those that wait at a node without contact. Idle ones stay
+/// through the election, because their handshakes would cost the next leader its time.
+pub(super) fn evict(transport: &mut Transport, waiting: &[ConnId]) {
+    if waiting.len() > 64 && is(Mutant::CrowdStays) {
+        return;
+    }
+    for conn in waiting {
+        if transport.release_of_client(*conn) == Some(Release::Previous) {
+            transport.close_client(*conn, CloseReason::NotServing);
+        }
     }
 }
 

@@ -1,18 +1,23 @@
-//! Replacement of links after a certificate renewal, without an interruption.
+//! Replacement of links without an interruption: after a certificate renewal, and of a silent one.
 //!
-//! The node with new certificates dials every peer while the former link stays up. Which of two
-//! links is kept normally depends on who has dialled ([`Transport::establish`]). So each hello
-//! contains the number of renewals of its node, and the link with the larger sum of both ends is
-//! kept. Both ends compute the same sum.
+//! The node dials the peer while the former link stays up. Which of two links is kept normally
+//! depends on who has dialled ([`Transport::establish`]). So each hello contains the number of
+//! *renewals* of its node, and the link with the larger sum of both ends is kept. Both ends compute
+//! the same sum.
+//!
+//! TCP doubles its pauses while packets are lost, so a link stays silent long after a short cut.
+//! It repeats the first packet of a dial only after a second, so dials beside such a link are short
+//! and follow each other.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::link::Link;
 use super::{Dial, Peer, Transport};
 use crate::io::Event;
 use crate::mutants::mutate;
-use crate::types::{CloseReason, ConnId};
+use crate::types::{CloseReason, ConnId, NodeId};
 
 impl Transport {
     /// The certificates of this node, or those that it trusts, have changed.
@@ -41,6 +46,31 @@ impl Transport {
         }
     }
 
+    /// Returns for how long the link to a peer has brought no byte, if there is one.
+    pub(crate) fn silence_of(&self, peer: &NodeId) -> Option<Duration> {
+        Some(self.now.since(self.links.get(&self.peers.get(peer)?.link?)?.last_byte))
+    }
+
+    /// Dials a peer until its link brings a byte, or is replaced. Each dial gets `within`.
+    pub(crate) fn dial_beside(&mut self, id: &NodeId, within: Duration) {
+        let Some(peer) = self.peers.get_mut(id) else { return };
+        let Some(link) = peer.link.and_then(|conn| self.links.get_mut(&conn)) else { return };
+        self.idle = None;
+        link.dials_beside_within = Some(within.min(self.timeouts.rpc));
+        let renewals = self.hello.renewals.saturating_add(1);
+        mutate!(renewals, SilentLinkWins => self.hello.renewals);
+        self.hello.renewals = renewals;
+        if let Dial::At(at) = &mut peer.dial {
+            *at = self.now;
+        }
+    }
+
+    /// Returns `true` if a peer has a link, and that is not being dialled beside.
+    pub(crate) fn reaches(&self, id: &NodeId) -> bool {
+        let is_silent = |peer: &Peer| peer.dials_beside_within(&self.links).is_some();
+        self.is_linked(id) && !self.peers.get(id).is_some_and(is_silent)
+    }
+
     /// Closes the links that were not replaced in time.
     pub(super) fn close_outdated(&mut self) {
         let over: Vec<ConnId> = self
@@ -57,6 +87,11 @@ impl Transport {
 }
 
 impl Peer {
+    /// Returns the time for a dial, if the link is silent.
+    pub(super) fn dials_beside_within(&self, links: &BTreeMap<ConnId, Link>) -> Option<Duration> {
+        links.get(&self.link?)?.dials_beside_within
+    }
+
     /// Returns `true` if the peer has to be dialled: there is no link, or one that has to be
     /// replaced.
     pub(super) fn wants_link(&self, links: &BTreeMap<ConnId, Link>) -> bool {

@@ -205,6 +205,15 @@ with_table! {
         /// My date, in milliseconds since 1970, if I know it.
         #[row(34, since 8, Routine, kind 4 "ping")]
         Date { question: u64, date: Option<u64> },
+        /// My disk hangs, and I have your log up to this entry in memory. That promises nothing.
+        #[row(35, since 8, Routine, kind 43 "lags")]
+        Holds { term: Term, index: Index },
+        /// I reach you, but not these voters, so neither they nor I should lead.
+        #[row(36, since 8, Other, kind 43 "lags")]
+        Unreachable {
+            #[serde(deserialize_with = "bounded::<MAX_KNOWN, _, _>")]
+            voters: Vec<NodeId>,
+        },
     }
 }
 

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::link::Link;
 use super::{Dial, Idle, MAX_BACK_OFF, Transport, wire};
 use crate::io::Effect;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{CloseReason, ConnId, Deadline, DialId, Instant, NodeId, Timer};
 
 impl Transport {
@@ -54,13 +54,10 @@ impl Transport {
                 let dial = DialId(self.next_dial);
                 self.next_dial += 1;
                 peer.dial = Dial::Asked(dial);
+                let within = peer.dials_beside_within(&self.links).unwrap_or(self.timeouts.rpc);
+                mutate!(within, OneDialBeside => self.timeouts.rpc);
                 let (peer, address) = (id.clone(), address.clone());
-                self.effects.push_back(Effect::Dial {
-                    dial,
-                    peer,
-                    address,
-                    within: self.timeouts.rpc,
-                });
+                self.effects.push_back(Effect::Dial { dial, peer, address, within });
             }
         }
         self.begin_probes();

@@ -146,6 +146,15 @@ impl Transport {
         })
     }
 
+    /// Returns `true` if the connection to a member has ended, and no dial has been tried since.
+    pub(crate) fn awaits_dial(&self, peer: &NodeId) -> bool {
+        self.peers.get(peer).is_some_and(|peer| {
+            peer.link.is_none()
+                && matches!((peer.dial, peer.dials.next()), (super::Dial::At(_), Some(_)))
+                && !matches!(peer.trouble, Some(Trouble::Dial(_)))
+        })
+    }
+
     pub(super) fn partner_of(&self, peer: &NodeId) -> Option<&link::Partner> {
         self.links.get(&self.peers.get(peer)?.link?)?.partner()
     }

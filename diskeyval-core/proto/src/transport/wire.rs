@@ -88,8 +88,8 @@ pub(crate) struct Hello {
     pub(crate) leader_priority: u8,
     /// The node has damaged files and does not take part.
     pub(crate) damaged: bool,
-    /// The number of certificate renewals since the start. It follows the other fields, and is left
-    /// out while it is zero.
+    /// The number of renewals (`renewal.rs`) since the start. It follows the other fields, and is
+    /// left out while it is zero.
     #[serde(skip)]
     pub(crate) renewals: u32,
 }

@@ -28,6 +28,8 @@ pub enum Decision {
     ChangesMembers(String),
     /// It gives up its leadership, since a round trip to it took so many milliseconds.
     Yields(u64),
+    /// It asks for the leadership, since the first member cannot reach the second, which leads.
+    LeadsAround(NodeId, NodeId),
     /// It steps down as leader.
     StepsDown(StepDown),
     /// It ends its handover, and stops.
@@ -94,6 +96,13 @@ impl fmt::Display for Decision {
             Decision::ChangesMembers(what) => f.write_str(what),
             Decision::Yields(round_trip_ms) => {
                 write!(f, "gives up its leadership: {}", SlowRoundTrip(*round_trip_ms))
+            }
+            Decision::LeadsAround(member, leader) => {
+                write!(
+                    f,
+                    "asks for the leadership, since {member} cannot reach {leader}: check the \
+                     network"
+                )
             }
             Decision::StepsDown(why) => write!(f, "steps down as leader, since {why}"),
             Decision::Stops(why) => f.write_str(match why {

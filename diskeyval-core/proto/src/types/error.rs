@@ -315,7 +315,8 @@ impl fmt::Display for Refusal {
             Refusal::BadTtl { given } => {
                 write!(
                     f,
-                    "a time to live, window or period of {given:?} is not possible: use 10 ms to 10 years"
+                    "a time to live, window or period of {given:?} is not possible: use 10 ms to \
+                     10 years"
                 )
             }
             Refusal::LeaseEnded => f.write_str("the lease has ended: ask for a new one"),

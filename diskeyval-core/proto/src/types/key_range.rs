@@ -80,9 +80,9 @@ impl KeyRange {
 
     /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
     ///
-    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. All other keys are left
-    /// out, also after [`after`](KeyRange::after) and [`before`](KeyRange::before). A range that
-    /// was serialized has only its bounds.
+    /// An entry is the prefix and exactly 20 hexadecimal digits in lower case. All other keys are
+    /// left out, also after [`after`](KeyRange::after) and [`before`](KeyRange::before). A range
+    /// that was serialized has only its bounds.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;

@@ -33,7 +33,8 @@ Examples:
 #[command(name = "diskeyval", max_term_width = 100)]
 pub(crate) struct Options {
     /// The directory of the node [default: that of the only node in /data or /var/lib/diskeyval/*]
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["control", "connect"], help_heading = LOCAL)]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["control", "connect"])]
+    #[arg(help_heading = LOCAL)]
     pub(crate) data: Option<PathBuf>,
 
     /// The control socket, for a node that was started with --control
@@ -46,7 +47,8 @@ pub(crate) struct Options {
     pub(crate) connect: Vec<Address>,
 
     /// The member that has to answer [default: any]
-    #[arg(long = "node", value_name = "ID", conflicts_with_all = ["data", "control"], help_heading = REMOTE)]
+    #[arg(long = "node", value_name = "ID", conflicts_with_all = ["data", "control"])]
+    #[arg(help_heading = REMOTE)]
     pub(crate) member_id: Option<NodeId>,
 
     /// The file with the secret of the cluster, in place of certificates
@@ -55,12 +57,13 @@ pub(crate) struct Options {
     pub(crate) secret_file: Option<PathBuf>,
 
     /// The secret itself. Only its variable should give it: other users can read a command line
-    #[arg(long, hide = true, conflicts_with_all = ["secret_file", "certs", "cert", "key_file", "ca"])]
-    #[arg(help_heading = REMOTE)]
+    #[arg(long, conflicts_with_all = ["secret_file", "certs", "cert", "key_file", "ca"])]
+    #[arg(hide = true, help_heading = REMOTE)]
     pub(crate) secret: Option<String>,
 
     /// The directory with ca.pem, client-NAME.pem and client-NAME-key.pem
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["cert", "key_file", "ca"], help_heading = REMOTE)]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["cert", "key_file", "ca"])]
+    #[arg(help_heading = REMOTE)]
     pub(crate) certs: Option<PathBuf>,
 
     /// The name that --allow-client or --allow-admin has [default: with a secret, admin; with
@@ -91,8 +94,8 @@ pub(crate) struct Options {
     timeout: Option<Duration>,
 
     /// The same, with a plain number as milliseconds
-    #[arg(long, value_name = "TIME", value_parser = options::values::time, conflicts_with = "timeout")]
-    #[arg(hide = true, help_heading = "Time")]
+    #[arg(long, value_name = "TIME", value_parser = options::values::time)]
+    #[arg(conflicts_with = "timeout", hide = true, help_heading = "Time")]
     timeout_ms: Option<Duration>,
 
     /// Print JSON: one object, or one a line for a list

@@ -119,8 +119,8 @@ pub(super) fn unreadable() -> Failed {
 pub(super) fn with_remedy(failed: Failed) -> Failed {
     match failed.cause {
         Cause::Lacking => {
-            let why = "the node runs an older version, which lacks this form of the command: upgrade \
-                       it, or ask another node";
+            let why = "the node runs an older version, which lacks this form of the command: \
+                       upgrade it, or ask another node";
             Failed::refused(why).by(Cause::Lacking)
         }
         _ => failed,

@@ -51,7 +51,10 @@ impl Watch {
             true => "some updates are no longer known: read the keys again\n",
             false => "{\"gap\":true}\n",
         };
-        let line = |update: &Pair| if is_for_person { for_person(update) } else { text::json(update) } + "\n";
+        let line = |update: &Pair| match is_for_person {
+            true => for_person(update) + "\n",
+            false => text::json(update) + "\n",
+        };
         Ok(changes
             .gap
             .then(|| gap.into())

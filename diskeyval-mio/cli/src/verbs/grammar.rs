@@ -230,7 +230,8 @@ fn explain(error: &clap::Error, verbs: &Command, words: &[OsString]) -> String {
         }
         ErrorKind::MissingRequiredArgument if name == "set" => {
             format!(
-                "`set` lacks {argument}: `setfile KEY FILE` reads a value from a file, or with - from stdin"
+                "`set` lacks {argument}: `setfile KEY FILE` reads a value from a file, or with - \
+                 from stdin"
             )
         }
         ErrorKind::MissingRequiredArgument => format!("`{name}` lacks {argument}"),

@@ -104,7 +104,8 @@ fn a_lock_waits_without_end_unless_a_time_comes_before_its_program() {
 }
 
 proptest! {
-    /// There, the value was the rest of the line after one blank, unless a word of it was an option.
+    /// There, the value was the rest of the line after one blank, unless a word of it was an
+    /// option.
     #[test]
     fn a_line_of_a_file_stores_what_it_stored_in_the_release_before(
         has_dashes: bool,
@@ -115,8 +116,10 @@ proptest! {
     ) {
         let value = parts.concat();
         let line = format!("set {}{key} {value}", if has_dashes { "-- " } else { "" });
-        let was_refused = !has_dashes && (key.starts_with(['"', '\'']) || value.split([' ', '\t']).any(|word| word == "--a"));
-        if let Some(now) = stored(&mut Grammar::new(), &line, Quoting::OfFile).filter(|_| !was_refused) {
+        let has_option = value.split([' ', '\t']).any(|word| word == "--a");
+        let was_refused = !has_dashes && (key.starts_with(['"', '\'']) || has_option);
+        let now = stored(&mut Grammar::new(), &line, Quoting::OfFile);
+        if let Some(now) = now.filter(|_| !was_refused) {
             prop_assert_eq!(now, [Bytes::from(key), value.into()], "{}", line);
         }
     }

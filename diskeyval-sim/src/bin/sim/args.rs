@@ -92,7 +92,7 @@ Each cell has the worst of all seeds.";
 pub(crate) struct CostsArgs {
     /// The seeds; those of the manual otherwise.
     #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
-    pub(crate) seeds: Option<Range<u64>>,
+    pub(crate) seeds: Option<Seeds>,
     /// Run only the rows whose cluster, event and node contain this text.
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) only: String,

@@ -8,7 +8,7 @@ use crate::args::CostsArgs;
 use crate::exit::{Failure, VIOLATED, say};
 
 pub(crate) fn costs(args: &CostsArgs) -> Result<ExitCode, Failure> {
-    let seeds = args.seeds.clone().unwrap_or(SEEDS);
+    let seeds = args.seeds.as_ref().map_or(SEEDS, |seeds| seeds.0.clone());
     let rows: Vec<_> =
         rows().into_iter().filter(|row| row.to_string().contains(&args.only)).collect();
     let Some(first) = rows.first() else {

@@ -39,8 +39,8 @@ pub(super) struct Pipe {
     pub(super) owed: usize,
     /// The sender has closed: nothing follows the last piece.
     pub(super) ended: bool,
-    /// A delivery waits until the direction is no longer blocked.
-    pub(super) stalled: bool,
+    /// Since when a delivery waits until the direction is no longer blocked.
+    pub(super) stalled: Option<Time>,
 }
 
 /// A piece of a stream, and the marks of the messages that end in it.

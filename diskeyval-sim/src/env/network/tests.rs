@@ -20,7 +20,8 @@ struct Pair {
 
 impl Pair {
     fn new(seed: u64) -> Pair {
-        let mut network = Network::new(Links { delay: (MS, MS * 9), torn: 500, buffer: 8 });
+        let mut network =
+            Network::new(Links { delay: (MS, MS * 9), torn: 500, buffer: 8, retransmits: false });
         (0..2).for_each(|_| network.add_node());
         let end = network.connect(Party::Node(0), Party::Node(1));
         let (queue, noise) = (Queue::new(), Choices::from_seed(seed));

@@ -5,7 +5,7 @@ use diskeyval_core::{Answer, Command, Outcome, RaftRole, Read, Request};
 use super::{
     Bounds, addresses, await_answers, catch_up, converge, expiry, explained, failover,
     highest_term, init, leaders, leases, mass_expiry, must, narrow_links, outside, programs, quota,
-    ranges, restores, room, settled, sick_machines, small_changes, small_volumes,
+    ranges, restores, room, settled, sick_machines, single_faults, small_changes, small_volumes,
 };
 use crate::cluster::World;
 use crate::schedule::plan::extra::ExtraSetting;
@@ -124,7 +124,9 @@ pub(super) fn work_under_load(
             ExtraSetting::SmallVolumes { keys, tenths } => {
                 small_volumes::writes_go_on(world, core, bounds, keys, tenths)?
             }
+            ExtraSetting::SingleFaults {} => single_faults::go_unnoticed(world, core)?,
             ExtraSetting::Quota { .. }
+            | ExtraSetting::Retransmits {}
             | ExtraSetting::DefaultLimits {}
             | ExtraSetting::Callers {}
             | ExtraSetting::Ranges { .. }

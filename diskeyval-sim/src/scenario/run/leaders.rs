@@ -114,11 +114,27 @@ fn keeps_leader(
     lasting: Duration,
 ) -> Result<bool, Violation> {
     let (until, mut failed_transfers) = (world.now + lasting, 0);
+    let mut moves_for_links = 0;
     loop {
         let leader = world.leader();
+        let transfers = |world: &World<'_>| {
+            leader.and_then(|(node, _)| Some(world.engine(node)?.metrics().transfers_started))
+        };
+        let before = transfers(world);
         let has_changed = |world: &World<'_>| world.leader() != leader || !settled(world, core);
         if !world.run(until, has_changed)? {
             return Ok(true);
+        }
+        // The link of a flapping node can stay silent for so long that it counts as broken. With
+        // their pauses, each voter asks for the leadership at most twice in this time.
+        if world.setting.rest == Rest::Flapping
+            && transfers(world) > before
+            && moves_for_links < 2 * world.setting.nodes
+        {
+            moves_for_links += 1;
+            let otherwise = "there is no leader after a transfer";
+            must(world, Rule::V1, bounds.leader, otherwise, |world| settled(world, core))?;
+            continue;
         }
         if !has_preferences(world) {
             return Ok(false);

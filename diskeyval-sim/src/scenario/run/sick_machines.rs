@@ -33,7 +33,10 @@ pub(super) struct Sickness {
 }
 
 /// Waits for the preferred leader, and returns it with a follower, if the run is simple enough.
-fn begin(world: &mut World<'_>, core: &[usize]) -> Result<Option<(usize, usize)>, Violation> {
+pub(super) fn begin(
+    world: &mut World<'_>,
+    core: &[usize],
+) -> Result<Option<(usize, usize)>, Violation> {
     let highest = core.iter().map(|node| world.variants.priority_of(*node)).max();
     let is_calm = |world: &World<'_>| {
         settled(world, core)

@@ -97,7 +97,14 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
                 compact_every: 320 << 10,
                 ..Setting::plain(nodes)
             };
-            steps.push(draw_machines(choices).step());
+            let machines = draw_machines(choices);
+            steps.push(machines.step());
+            if !matches!(machines, ExtraSetting::SmallVolumes { .. }) {
+                steps.extend(
+                    [ExtraSetting::Retransmits {}, ExtraSetting::SingleFaults {}]
+                        .map(ExtraSetting::step),
+                );
+            }
         }
         Theme::Burst => draw_burst(choices, &setting, &mut steps),
         Theme::MassExpiry => {

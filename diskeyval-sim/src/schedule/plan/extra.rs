@@ -123,6 +123,12 @@ kinds! {
         /// The programs with the ready-made parts run in place of those with locks. Their calls of
         /// level 5 begin `after` a time.
         Parts = "parts" { after: Duration },
+        /// Blocked directions lose their packets, which TCP repeats after pauses that double.
+        /// Without this, bytes only wait, and go on at once.
+        Retransmits = "retransmits" {},
+        /// In the recovery phase, a short cut, a broken link and a disk that hangs come one after
+        /// the other, and the program at that node makes calls.
+        SingleFaults = "single-faults" {},
     }
 }
 
@@ -141,6 +147,7 @@ impl ExtraSetting {
             | ExtraSetting::SickMachine { .. }
             | ExtraSetting::BadLinks { .. }
             | ExtraSetting::BadRoute { .. }
+            | ExtraSetting::SingleFaults {}
             | ExtraSetting::SmallVolumes { .. } => true,
             _ => false,
         }

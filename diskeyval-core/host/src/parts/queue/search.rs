@@ -15,10 +15,11 @@ use diskeyval_proto::internal::mutate;
 use diskeyval_proto::{Error, KeyRange, Page, Read, Scan, Timestamp};
 use futures_lite::future::try_zip;
 
-use super::{DATE_DIGITS, Queue};
+use super::Queue;
+use crate::api::part_keys::date_of;
+use crate::parts::id_of;
 use crate::parts::reading::Reading;
 use crate::parts::waiting::wait_for_change;
-use crate::parts::{ID_DIGITS, id_of};
 use crate::sync::lock;
 
 /// The spread is counted in so many parts of a job.
@@ -207,11 +208,4 @@ impl Queue {
     async fn keys(&self, range: &KeyRange, limit: usize) -> Result<Page, Error> {
         self.store.scan(Scan::from(range.clone()).keys_only().limit(limit), Read::Local).await
     }
-}
-
-/// Returns the date in `DATE/ID`.
-pub(super) fn date_of(name: &[u8]) -> Option<Timestamp> {
-    let (date, id) = name.split_at_checked(DATE_DIGITS)?;
-    let millis = str::from_utf8(date).ok()?.parse().ok()?;
-    (id.len() == 1 + ID_DIGITS).then_some(Timestamp::from_millis(millis))
 }

@@ -5,6 +5,7 @@ use core::assert_matches;
 use super::*;
 use crate::config::MAX_FRAME;
 use crate::transport::{Frame, FrameDecoder, write_client};
+use crate::types::Member;
 
 /// Each node gets another address when it restarts, like a pod. The leader is the last one.
 #[test]
@@ -143,6 +144,9 @@ fn a_frozen_node_is_called_silent_and_one_without_a_quorum_is_not() {
     for is_frozen in [true, false] {
         let mut cluster = web();
         let node = cluster.connect_to(|_| true);
+        // There is no other node to dial.
+        let sole = Member { node: NodeId::new("sole").expect("a good name"), address: None };
+        cluster.client.uplink.nodes.learn(alloc::vec![sole]);
         *if is_frozen { &mut cluster.frozen } else { &mut cluster.late } = Some(node);
         // The time limit of production, which ends when the client gives its node up.
         let request = Request::Get { key: "k".into(), read: Read::Linearizable };
@@ -184,5 +188,37 @@ fn a_node_without_a_leader_sends_a_waiting_client_on_and_keeps_an_idle_one() {
             cluster.run(Duration::from_secs(2));
         }
         assert_eq!(cluster.link().is_some_and(|(_, other)| other == node), !waits);
+    }
+}
+
+#[test]
+fn a_call_leaves_a_frozen_follower_within_a_second() {
+    let mut cluster = web();
+    let leader = cluster.leader();
+    let node = cluster.connect_to(|node| node != leader);
+    cluster.frozen = Some(node);
+    let (request, budget) = (Request::Batch(Op::add("k", 1).into()), Duration::from_secs(1));
+    cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget });
+    assert_matches!(cluster.answer_to(Ticket(0)), Answer::Batched(Ok(_)));
+    cluster.frozen = None;
+    cluster.run(Duration::from_secs(1));
+    assert_eq!(cluster.get("k").as_deref(), Some("1"), "the write is applied once");
+}
+
+#[test]
+fn a_watcher_leaves_a_node_that_is_cut_off_and_stays_through_an_election() {
+    for is_own_node in [true, false] {
+        let mut cluster = web();
+        let leader = cluster.leader();
+        let node = cluster.connect_to(|node| node != leader);
+        let dials = cluster.client.uplink.connections;
+        let after = crate::types::Position::new(None, cluster.status(node).last_applied.0);
+        let request = Request::Watch { range: KeyRange::all(), after, with_keys: false };
+        let budget = Duration::from_secs(30);
+        cluster.inbox.push(Input::Ask { ticket: Ticket(0), request, budget });
+        cluster.cut_off = Some(if is_own_node { node } else { leader });
+        cluster.run(Duration::from_millis(1500));
+        assert_eq!(cluster.client.uplink.connections, dials + u64::from(is_own_node));
+        assert_eq!(cluster.link().is_some_and(|(_, at)| at == node), !is_own_node);
     }
 }

@@ -41,15 +41,19 @@ impl Commands {
             return Err(unable("another command of the client is under way"));
         }
         *open = Some(question);
-        let access = links.access_of(name).cloned().collect();
-        let command = RemoteCommand { client: name.into(), access, request };
+        let is_of_admin = links.access_of(name).any(|access| access.admin);
+        let readable = links
+            .access_of(name)
+            .map(|access| crate::types::KeyRange::prefix(access.prefix.clone()))
+            .collect();
+        let command = RemoteCommand { client: name.into(), is_of_admin, readable, request };
         Ok(Effect::Command { conn, command: Some(Box::new(command)) })
     }
 
     /// Sends the reply of the driver, unless the client has left.
     pub(in crate::engine) fn reply(&mut self, conn: ConnId, reply: Bytes, server: &mut Server<'_>) {
         if let Some(question) = self.0.get_mut(&conn).and_then(Option::take) {
-            server.answer(conn, question, Ok(ClientReply::Command(reply)));
+            server.answer(conn, question, Ok(ClientReply::Chunk(reply)));
         }
     }
 

@@ -262,14 +262,17 @@ impl Subscription {
         if self.waits_for_disk(is_installing) {
             // No member can help while the own disk is behind. An open connection is only checked
             // for silence.
-            return self.uplink.is_connected().then_some(Expectation::SignOfLife);
+            return self
+                .uplink
+                .is_connected()
+                .then_some(Expectation::SignOfLife { may_move: false });
         }
         let has_requests = requests.has_writes() || requests.has_reads();
         if has_requests && self.mode.serves_requests() {
             return Some(Expectation::Answers { bytes: requests.oldest_write_bytes() });
         }
         // An idle observer still expects some message, so that it notices a silent member.
-        Some(Expectation::SignOfLife)
+        Some(Expectation::SignOfLife { may_move: true })
     }
 
     /// Finds a member that serves, and asks for its status from time to time.

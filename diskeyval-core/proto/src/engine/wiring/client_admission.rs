@@ -5,7 +5,7 @@
 //! |---|---|
 //! | is not a member, or stops | are all disconnected |
 //! | has had contact with its cluster within two election timeouts, also if it hands over | are served |
-//! | has had none for longer | may stay while they are idle; no new ones are accepted |
+//! | has had none for longer | are told so, and new ones wait (`transport/clients/contact.rs`) |
 //! | has had none for its patience and [`IDLE_CLIENTS_STAY`] | are all disconnected |
 //!
 //! Contact counts only while the node can serve (`raft/liveness/contact.rs`). Observers stay for
@@ -26,7 +26,8 @@ const CLIENT_TIMEOUTS: u32 = 2;
 /// The same for an observer.
 const OBSERVER_TIMEOUTS: u32 = 4;
 
-/// How long a node keeps its idle remote clients after it has given up on its leader.
+/// How long a node keeps its remote clients after it has given up on its leader. Those that only
+/// read locally have no other reason to leave.
 const IDLE_CLIENTS_STAY: Duration = Duration::from_secs(5);
 
 impl Engine {
@@ -92,9 +93,6 @@ impl Engine {
         } else if out_of_contact.is_zero() || out_of_contact < timeout * OBSERVER_TIMEOUTS {
             self.transport.serve_observers(None);
         } else {
-            if is(Mutant::PatienceKeepsObservers) {
-                return;
-            }
             // This member is still patient with its leader. An observer in the middle of a snapshot
             // would lose its copy.
             let may_move = |conn: &ConnId| {
@@ -112,14 +110,10 @@ impl Engine {
         if out_of_contact < self.settings.election_timeout * CLIENT_TIMEOUTS {
             self.transport.serve_clients(None);
         } else if out_of_contact < self.raft.patience() + IDLE_CLIENTS_STAY {
-            // Idle clients stay through the election, because their handshakes would cost the next
-            // leader its time.
             let is_client = |conn: &ConnId| !self.transport.clients.is_observer(*conn);
-            let mut waiting: Vec<ConnId> = self.clients.waiting().filter(is_client).collect();
-            if waiting.len() > 64 && is(Mutant::CrowdStays) {
-                waiting.clear();
-            }
-            self.transport.serve_fewer_clients(&waiting, CloseReason::NotServing);
+            let waiting: Vec<ConnId> = self.clients.waiting().filter(is_client).collect();
+            // While a majority elects a leader, no other node is better.
+            self.transport.serve_without_contact(&waiting, !self.raft.is_majority_electing());
         } else {
             // This node may be cut off from the majority.
             self.transport.serve_clients(Some(CloseReason::NotServing));

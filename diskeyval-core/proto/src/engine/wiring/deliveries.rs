@@ -127,6 +127,7 @@ impl Engine {
         self.inits.link_down(peer);
         self.peer_facts.link_down(peer);
         self.admin.link_down(peer);
+        self.broken_links.link_down(peer);
         self.slow_leaders.link_down(peer);
         self.distances.link_down(peer);
         self.state.quota.link_down(peer);

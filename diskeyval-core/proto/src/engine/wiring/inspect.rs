@@ -9,6 +9,11 @@ use crate::store::Record;
 use crate::types::{Configuration, EntryId, Instant};
 
 impl Engine {
+    /// Returns how long this node waits for a silent peer or disk.
+    pub fn patience(&self) -> core::time::Duration {
+        self.raft.patience()
+    }
+
     /// Opens a node that draws no times: each lies at the same point of its range, in per mille.
     pub fn open_with_fixed_jitter(settings: Settings, seed: Seed, per_mille: u16) -> Engine {
         let mut prng = Prng::new(seed);

@@ -252,9 +252,14 @@ impl Engine {
             Service::Date { question, date } => {
                 self.state.dates.on_answer(from, question, date, self.now)
             }
+            Service::Holds { term, index } => self.raft.on_held(from, term, index),
+            Service::Unreachable { voters } => {
+                self.broken_links.on_report(parts!(self), from, &voters)
+            }
             Service::Unused => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => {
+                self.broken_links.on_echo(from, self.now);
                 if let Some(round_trip) = self.slow_leaders.on_echo(from, self.now) {
                     self.distances.record(from, round_trip);
                 }

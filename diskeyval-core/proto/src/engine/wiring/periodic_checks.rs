@@ -10,7 +10,7 @@ use crate::engine::own::Phase;
 use crate::engine::parts::parts;
 use crate::io::{Effect, Event};
 use crate::raft::ByName;
-use crate::transport::PeerState;
+use crate::transport::{PeerState, Service};
 
 impl Engine {
     /// Decides whether this node may take part in the bootstrap of a cluster with fixed members.
@@ -72,6 +72,20 @@ impl Engine {
             PeerState::InCluster(cluster) => cluster != genesis.cluster,
             _ => false,
         })
+    }
+
+    /// Keeps the way to the leader open: around a disk that hangs, a silent link, and a broken one.
+    /// This has no timer, and runs in the first turn after it is due.
+    #[inline(never)]
+    pub(in crate::engine) fn check_routes(&mut self) {
+        if let Some((leader, index)) = self.raft.held_in_memory() {
+            let holds = Service::Holds { term: self.raft.term(), index };
+            self.transport.send_service(leader, holds, &[]);
+        }
+        self.silent_links.check(parts!(self), &self.distances);
+        self.broken_links.check(parts!(self), &mut self.slow_leaders);
+        let next = self.now + self.settings.heartbeat / 2;
+        self.check_routes_at = self.broken_links.deadline().map_or(next, |at| at.min(next));
     }
 
     /// Advances the handover, and runs the periodic checks of the autopilot, which manages the

@@ -11,7 +11,7 @@ use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
 use crate::raft::progress::{InFlight, Replication, is_window_open};
 use crate::raft::{Raft, Role};
 use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
-use crate::types::{ClusterId, EntryId, Index};
+use crate::types::{ClusterId, EntryId, Index, NodeId, Term};
 
 impl Leader {
     /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow,
@@ -68,6 +68,23 @@ impl Leader {
 }
 
 impl Raft {
+    /// Returns the leader and the entry to report to it, if the disk of this follower hangs.
+    pub(crate) fn held_in_memory(&self) -> Option<(&NodeId, Index)> {
+        self.common.held_in_memory()
+    }
+
+    /// Handles such a report (`hanging_disk.rs`).
+    pub(crate) fn on_held(&mut self, from: &NodeId, term: Term, held: Index) {
+        // For a compacted entry, the follower needs a snapshot, and so its disk.
+        if let Role::Leader(leader) = &mut self.role
+            && term == self.common.term()
+            && self.common.log.term(held).is_some()
+            && let Some(follower) = leader.followers.get_mut(from).filter(|it| it.linked)
+        {
+            follower.progress.on_held(held);
+        }
+    }
+
     /// Returns the last entry that is not held for any follower. If later ones were compacted, that
     /// would need a snapshot.
     pub(crate) fn sent_to_spares(&self) -> Index {

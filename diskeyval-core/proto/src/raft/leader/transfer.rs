@@ -1,6 +1,7 @@
 //! Leadership transfer: because the leader stops, on request, because another member is preferred,
-//! or because the leader has a full disk (`repair/room.rs`) or is slow
-//! (`engine/peers/slow_leaders.rs`).
+//! or because the leader has a full disk (`repair/room.rs`) or one that hangs (`step_down.rs`), is
+//! slow (`engine/peers/slow_leaders.rs`), or cannot reach a member
+//! (`engine/peers/broken_links.rs`).
 //!
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the
 //!    leader's, which accepts no proposals meanwhile. It may write the time once.
@@ -137,6 +138,20 @@ impl Leader {
         true
     }
 
+    /// Begins the one transfer that a leader tries when its disk has stalled. Returns `false` if
+    /// it has to step down instead.
+    pub(in crate::raft) fn hand_over_for_disk(&mut self, common: &mut Common) -> bool {
+        // The vote of this node waits for its disk.
+        let is_linked = |id: &NodeId| self.follower(id).is_some_and(|follower| follower.linked);
+        let can_elect = common.configuration().is_majority(is_linked);
+        mutate!(can_elect, StalledLeaderOnlyStepsDown => false);
+        let stall = common.busy_since();
+        core::mem::replace(&mut self.stall_of_transfer, stall) != stall
+            && can_elect
+            && common.log.has_non_genesis_entry()
+            && self.hand_over(common)
+    }
+
     /// Transfers leadership to a member, or to the most up-to-date one. There is no answer on
     /// success: the requester sees the new leader.
     pub(in crate::raft) fn transfer_leadership_to(
@@ -248,7 +263,7 @@ impl Leader {
     }
 
     /// Fails the transfer if its time is over.
-    pub(super) fn tick_transfer(&mut self, common: &mut Common) {
+    pub(in crate::raft) fn tick_transfer(&mut self, common: &mut Common) {
         if self.transfer.as_ref().is_some_and(|transfer| common.now >= transfer.give_up_at) {
             self.fail_transfer(common, TransferError::Lagging);
         }
@@ -331,6 +346,12 @@ impl Raft {
         let Common { preference, now, .. } = &mut self.common;
         preference.passed_over.insert(id.clone(), until);
         preference.passed_over.retain(|_, until| *now < *until);
+    }
+
+    /// Ignores the priority of a member until this time, or for longer if it is ignored already.
+    pub(crate) fn ignore_priority_at_least_until(&mut self, id: &NodeId, until: Instant) {
+        let before = self.common.preference.passed_over.get(id).copied();
+        self.ignore_priority_until(id, before.map_or(until, |before| before.max(until)));
     }
 
     /// Transfers leadership to the best of these voters, unless a transfer is in progress.

@@ -7,8 +7,9 @@
 //! clients away.
 //!
 //! Hearing a leader counts only for a follower that can serve. It cannot while it waits for its
-//! disk to store the term, nor while it is *starved*: the leader has committed entries that this
-//! follower does not get, since its disk is full or its window is used up.
+//! disk to store the term, unless it serves from memory (`hanging_disk.rs`). Nor can it while it is
+//! *starved*: the leader has committed entries that this follower does not get, since its disk is
+//! full or its window is used up. Nor can it before it has learned of a commit in this term.
 
 use core::time::Duration;
 

@@ -140,8 +140,8 @@ pub(crate) fn key_in_the_way(prefix: &[u8]) -> Refusal {
     let why = format!(
         "a key with the prefix \"{}\" sorts after the one that would be appended, so a cursor \
          would miss the new key: if it is an entry that was imported from another cluster, \
-         consume and delete those entries, or append with another prefix; if it is no entry, delete \
-         it, or run `finish-upgrade`",
+         consume and delete those entries, or append with another prefix; if it is no entry, \
+         delete it, or run `finish-upgrade`",
         escape(prefix)
     );
     Refusal::NotApplied { why }

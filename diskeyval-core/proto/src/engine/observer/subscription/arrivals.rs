@@ -47,6 +47,9 @@ impl Subscription {
         if self.mode.ignores(&message) {
             return Ok(None);
         }
+        if matches!(message, ClientMessage::Entries { .. } | ClientMessage::State { .. }) {
+            self.uplink.end_outdated_attempts();
+        }
         match message {
             ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
             ClientMessage::State { bytes, done } => {
