@@ -331,7 +331,7 @@ impl Writer<'_, '_, '_> {
             }
             3 => self.service(22..=22),
             4 => self.service(24..=24),
-            5 => self.service(23..=34),
+            5 => self.service(23..=36),
             _ => {
                 self.out.extend([9, 12, 1, 5]);
                 self.fields([Self::cluster, Self::index])
